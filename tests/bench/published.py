@@ -7,6 +7,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from . import headlines
+from .headlines import Headline
 from .rounds import PUBLISHED_ROUNDS, Comparison
 
 ROOT = Path(__file__).parents[2]
@@ -22,27 +24,42 @@ MEASURED = re.compile(r"^Measured on \S+ by `[^`]*` in \d+ rounds\. (Machine: .*
 class Benchmark:
     """command: the module after `bench_`, and its arguments. seconds: about how long it takes on two idle cores.
 
-    headlines: its figures that the README repeats. upstream: the programs that it needs of scripts/upstream.sh.
+    headlines: its rows in the README. upstream: the programs that it needs of scripts/upstream.sh.
     """
 
     name: str
     command: str
     seconds: int
-    headlines: tuple[str, ...] = ()
+    headlines: tuple[Headline, ...] = ()
     upstream: tuple[str, ...] = ()
 
 
+SWAPS = (
+    Headline("Network or proxy swap: lost requests", "(Network|Proxy) swap.*: lost requests", spans_rounds=True),
+    Headline("Network or proxy swap: longest pause", "(Network|Proxy) swap.*: longest pause", spans_rounds=True),
+    Headline("Storage swap under a single replica: lost requests", "Storage swap.*: lost requests", spans_rounds=True),
+    Headline("Storage swap under a single replica: longest pause", "Storage swap.*: longest pause", spans_rounds=True),
+)
+TRAFFIC = (
+    Headline("TCP between pods, on three network backends", "TCP through a Service.*"),
+    Headline("New connections between pods, on the same three", "new connections through a Service.*"),
+)
+WRITES = (Headline("Synced writes into `image` and `btrfs` volumes", ".*: synced writes of 4 KiB"),)
+START = (Headline("`moorings up` to an answer across nodes", "`moorings up` to an answer across nodes"),)
+REQUESTS = (Headline("API creates and GETs", "API (GETs|creates)"),)
+
 PUBLISHED = (
-    Benchmark("lab", "lab", 80, ("`moorings up` to an answer across nodes", "Memory of an agent (PSS)")),
-    Benchmark("api", "api", 60, ("API GETs",), upstream=("kube-apiserver", "etcd")),
-    Benchmark("simulated", "rollout simulated", 120, ("10,000 replicas on 5,000 simulated nodes, all Ready",)),
+    Benchmark("pauses", "swap_pauses", 150, SWAPS),
+    Benchmark("transports", "reference vxlan wireguard routed", 75, TRAFFIC, upstream=("kube-proxy",)),
+    Benchmark("storage", "storage", 35, WRITES),
+    Benchmark("lab", "lab", 80, START),
+    Benchmark("api", "api", 60, REQUESTS, upstream=("kube-apiserver", "etcd")),
+    Benchmark("simulated", "rollout simulated", 120),
     Benchmark("kwok", "rollout kwok --nodes 500 --replicas 1000", 90, upstream=("kwok",)),
-    Benchmark("gateway", "gateway rates", 80, ("Gateway, body size and timeout",)),
-    Benchmark("transports", "reference vxlan wireguard routed", 75, upstream=("kube-proxy",)),
+    Benchmark("gateway", "gateway rates", 80),
     Benchmark("policies", "policies", 45),
     Benchmark("flows", "flows", 15),
     Benchmark("egress", "egress_failover", 40),
-    Benchmark("storage", "storage", 35),
 )
 
 
@@ -55,7 +72,8 @@ def with_figures(page: str, benchmark: Benchmark, comparisons: Sequence[Comparis
     rounds = min((len(comparison.values) for comparison in comparisons), default=0)
     if rounds < PUBLISHED_ROUNDS:
         raise NotPublishable(f"{benchmark.name} has {rounds} rounds, and a published figure needs {PUBLISHED_ROUNDS}")
-    if missing := set(benchmark.headlines) - {comparison.name for comparison in comparisons}:
+    names = [comparison.name for comparison in comparisons]
+    if missing := [headline.title for headline in benchmark.headlines if not any(map(headline.covers, names))]:
         raise NotPublishable(f"{benchmark.name} has not reported: {', '.join(sorted(missing))}")
     rows = [f"| {' | '.join((comparison.name, *comparison.cells()))} |" for comparison in comparisons]
     note = f"Measured on {day} by `python -m tests.bench {benchmark.name}` in {rounds} rounds. Machine: {machine}"
@@ -63,14 +81,15 @@ def with_figures(page: str, benchmark: Benchmark, comparisons: Sequence[Comparis
 
 
 def with_headlines(readme: str, page: str) -> str:
-    """Return the README with its figures copied from the performance page. Raises NotPublishable."""
+    """Return the README with its figures taken from the performance page. Raises NotPublishable."""
     rows: list[str] = []
     machines: list[str] = []
     for benchmark in (benchmark for benchmark in PUBLISHED if benchmark.headlines):
         block = _split(page, benchmark.name)[1]
-        rows += [row for row in block.splitlines() if row.removeprefix("| ").partition(" | ")[0] in benchmark.headlines]
+        rows += [headline.row(block) for headline in benchmark.headlines]
         machines += MEASURED.findall(block)
-    return _replaced(readme, README_MARK, [*HEADER, *rows, "", " ".join(["Measured by `make bench`.", *dict.fromkeys(machines)])])
+    note = " ".join(["Measured by `make bench`.", *dict.fromkeys(machines)])
+    return _replaced(readme, README_MARK, [*headlines.HEADER, *rows, "", note])
 
 
 def _replaced(text: str, mark: str, lines: Sequence[str]) -> str:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.bench.published import END, PAGE, PUBLISHED, README, NotPublishable, with_figures, with_headlines
+from tests.bench.published import END, PAGE, PUBLISHED, README, SWAPS, NotPublishable, with_figures, with_headlines
 from tests.bench.rounds import Comparison, alternate
 
 API = next(benchmark for benchmark in PUBLISHED if benchmark.name == "api")
@@ -23,9 +23,21 @@ def test_a_benchmark_replaces_only_its_own_table_and_headline():
     assert page.startswith(head)
     assert page.endswith(rest.partition(END)[2])
     readme = with_headlines(README.read_text(), page)
-    for text in (page, readme):
-        assert [line for line in text.splitlines() if line.startswith("| API GETs")] == [ROW]
+    for text, row in ((page, ROW), (readme, "| API creates and GETs | 4,000 /s | peer | 2 x |")):
+        assert [line for line in text.splitlines() if line.startswith("| API ")] == [row]
         assert "Machine: a test's." in text
+
+
+def test_a_headline_shows_the_range_of_its_rows():
+    creates = Comparison("API creates", "/s", [900] * 5, "peer", [1800] * 5)
+    cpu = Comparison("API creates, CPU per request", "µs", [1] * 5, "peer", [100] * 5)
+    page = with_figures(PAGE.read_text(), API, [GETS, creates, cpu], "2030-01-01", "a test's.")
+    assert "| API creates and GETs | 900 to 4,000 /s | peer | 0.5 to 2 x |" in with_headlines(README.read_text(), page)
+
+
+def test_a_loss_in_one_round_reaches_the_headline():
+    table = "| Network swap, a: lost requests | 0 (0 to 0) |  |  |\n| Proxy swap, b: lost requests | 0 (0 to 7) |  |  |"
+    assert SWAPS[0].row(table) == "| Network or proxy swap: lost requests | 0 to 7 |  |  |"
 
 
 @pytest.mark.parametrize("comparisons", [[], [Comparison("API GETs", "/s", [1] * 4, "", [])], [Comparison("other", "", [1] * 5, "", [])]])
