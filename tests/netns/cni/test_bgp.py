@@ -288,6 +288,8 @@ def test_a_switch_of_routers_is_not_done_before_the_routes_have_changed(fabric, 
             until(lambda: carry(old, new) == "", what="a dead router does not hold up the switch away from it")
             assert Bird(directory).has_routes(new, "primary"), "its routes still stay for a graceful restart"
         else:
+            # The switch did not have to wait for this router, whose route has lost the tie.
+            until(lambda: Bird(directory).has_routes(old, f"where preference = {bgp.STANDBY_PREFERENCE}"), what="it is the standby")
             routers[0].stop()
             until(lambda: not Bird(directory).is_established(old), what="the session has ended")
             until(lambda: new not in carry(old, new), what="the other has advertised")
