@@ -38,6 +38,7 @@ from moorings_core.ports.runtime import (
     StoredImage,
 )
 from moorings_core.protos import cri_pb2 as cri
+from moorings_core.protos.channels import local_channel
 
 from . import (
     cni_cache,
@@ -78,10 +79,6 @@ MEMORY_STATS = {
 }
 """What runtimes tell of a container's memory beside the working set: its names in the summary API, and in CRI"""
 MAX_MESSAGE = 16 * 1024 * 1024
-RECONNECT = [("grpc.initial_reconnect_backoff_ms", 100), ("grpc.min_reconnect_backoff_ms", 5000), ("grpc.max_reconnect_backoff_ms", 3000)]
-"""How soon a runtime that was restarted is found; gRPC's own longest pause is two minutes. min: how long one attempt may take.
-
-Source: upstream's cri-client, remote_runtime.go."""
 STARTING = "server is not initialized yet"
 """What containerd answers, with the code UNKNOWN, while it still reads what it had before. Source: containerd, instrumented_service.go."""
 
@@ -100,12 +97,11 @@ class CriRuntime:
         self._turns = {method: asyncio.Semaphore(at_once) for method in COSTLY}
         if share_shim:
             self._turns |= dict.fromkeys(shared_shim.EXCLUSIVE, asyncio.Semaphore(1))
-        options = [("grpc.max_receive_message_length", MAX_MESSAGE), ("grpc.enable_http_proxy", 0), *RECONNECT]
         self._socket, self._starting, self._suspects, self._name = socket, 0, set[str](), ""
         self._shared_shims: tuple[object, bool] = None, False
         self._swept: object = None
         """The start of containerd for which the namespaces that earlier ones left were removed"""
-        self._channel = grpc.aio.insecure_channel(f"unix://{socket}", options=options)
+        self._channel = local_channel(f"unix://{socket}", ("grpc.max_receive_message_length", MAX_MESSAGE))
 
     async def close(self) -> None:
         """Close the connection."""

@@ -129,9 +129,10 @@ async def _grpc(action: Object, address: str) -> HandlerResult:
     import grpc.aio
     from google.protobuf.wrappers_pb2 import StringValue  # has the wire format of HealthCheckRequest: a string in field 1
 
+    from moorings_core.protos.channels import local_channel
+
     request = StringValue(value=action.get("service") or "").SerializeToString()
-    target, options = http_get.joined(address, action["port"]), [("grpc.enable_http_proxy", 0)]
-    async with grpc.aio.insecure_channel(target, options=options) as channel:
+    async with local_channel(http_get.joined(address, action["port"])) as channel:
         try:
             answer: bytes = await channel.unary_unary("/grpc.health.v1.Health/Check")(request)
         except grpc.aio.AioRpcError as error:

@@ -44,3 +44,20 @@ async def test_a_call_ends_with_an_error_when_its_connection_is_closed():
         with pytest.raises(asyncio.CancelledError):
             await asking
         await server.stop(None)
+
+
+async def test_a_new_client_reaches_a_driver_that_an_earlier_one_has_missed():
+    with tempfile.TemporaryDirectory() as directory:
+        socket = Path(directory) / "csi.sock"
+        earlier = CsiClient(socket)
+        with pytest.raises(CsiError, match="UNAVAILABLE"):
+            await earlier.call("Probe")
+        server = grpc.aio.server()
+        server.add_insecure_port(f"unix://{socket}")
+        await server.start()
+        later = CsiClient(socket)
+        try:
+            with pytest.raises(CsiError, match="UNIMPLEMENTED"):  # which only the server can answer
+                await later.call("Probe")
+        finally:
+            await asyncio.gather(earlier.close(), later.close(), server.stop(None))

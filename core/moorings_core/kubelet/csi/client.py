@@ -11,6 +11,7 @@ import grpc.aio
 from google.protobuf.message import Message
 
 from moorings_core.ports.errors import MooringsError
+from moorings_core.protos.channels import local_channel
 from moorings_core.protos.services import CONTROLLER, GROUP_CONTROLLER, IDENTITY, NODE, REGISTRATION, Method
 
 _METHODS: dict[str, tuple[str, Method]] = {
@@ -49,7 +50,7 @@ class CsiClient:
 
     def __init__(self, socket: Path) -> None:
         self.socket = socket
-        self._channel = grpc.aio.insecure_channel(f"unix://{socket}")
+        self._channel = local_channel(f"unix://{socket}")
         self._closed = False
 
     async def call(self, rpc: str, /, timeout: float = CALL_TIMEOUT, **fields: Any) -> Any:

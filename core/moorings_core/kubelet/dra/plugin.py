@@ -16,12 +16,11 @@ import grpc.aio
 
 from moorings_core.ports.errors import MooringsError
 from moorings_core.protos import dra_pb2 as dra
+from moorings_core.protos.channels import local_channel
 
 SERVICES, HEALTH_SERVICES = ("v1.DRAPlugin", "v1beta1.DRAPlugin"), ("v1.DRAResourceHealth", "v1alpha1.DRAResourceHealth")
 PACKAGE = "k8s.io.kubelet.pkg.apis.dra"
 CALL_SECONDS = 45.0
-OPTIONS = (("grpc.max_reconnect_backoff_ms", 1000), ("grpc.use_local_subchannel_pool", 1))
-"""A restarted driver has the same socket: it must not inherit the back-off of the connection to its predecessor."""
 
 
 class DraError(MooringsError):
@@ -43,7 +42,7 @@ class DraPlugin:
         self.health_service = next((service for service in HEALTH_SERVICES if service in services), "")
         if not self._service:
             raise DraError(f"DRA driver {name} offers {', '.join(services[:10]) or 'no service'}; this node needs {' or '.join(SERVICES)}")
-        self._channel = grpc.aio.insecure_channel(f"unix://{endpoint}", OPTIONS)
+        self._channel = local_channel(f"unix://{endpoint}")
 
     async def prepare(self, claims: Sequence[dra.Claim]) -> Mapping[str, dra.NodePrepareResourceResponse]:
         """Return the result for each claim, by uid. Raises DraError unless all are prepared."""
