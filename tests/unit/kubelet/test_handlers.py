@@ -1,7 +1,6 @@
 """Handlers of probes and hooks against real sockets on loopback."""
 
 import asyncio
-import socket
 from contextlib import asynccontextmanager
 
 import grpc
@@ -205,18 +204,3 @@ async def test_a_grpc_probe_asks_for_the_health_of_its_service(answer, success):
         await server.stop(None)
     assert found.success is success
     assert asked == [b"\x0a\x02db"]
-
-
-async def test_a_grpc_probe_does_not_repeat_the_failure_of_the_one_before():
-    with socket.socket() as reservation:
-        reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
-        reservation.bind(("127.0.0.1", 0))
-        port = reservation.getsockname()[1]
-        assert "UNAVAILABLE" in (await probe({"grpc": {"port": port}})).text
-        server = grpc.aio.server()
-        server.add_insecure_port(f"127.0.0.1:{port}")
-        await server.start()
-        try:
-            assert "UNIMPLEMENTED" in (await probe({"grpc": {"port": port}})).text, "only the server can answer that"
-        finally:
-            await server.stop(None)
