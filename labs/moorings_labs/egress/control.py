@@ -35,7 +35,7 @@ def plan(config: ClusterConfig, variables: dict[str, str], *, open_by_default: b
     if obstacle := mode.obstacle():
         if config.lab.egress:
             raise mode.BadEgress(f"lab.egress is open, but {obstacle}")
-        say(f"warning: the lab is closed and can't pull images, because {obstacle}; then repeat `moorings up`")
+        say(f"warning: the lab is closed and can't pull images, because {obstacle}; then repeat `moorings up` for this lab")
         return closed
     if proxies := http_proxy.describe(variables):
         say(f"nodes use the proxy {proxies}")
