@@ -91,6 +91,7 @@ async def up(
     lab_needs.require(config)
     if state is None:
         name_validation.check_lab(name)
+        lab_needs.require_store(config)
         port_publishing.probe(
             Layout(name, 0),
             port_publishing.check([*port_publishing.of_nodes(config.lab.nodes), *publish], [n.name for n in config.lab.nodes]),

@@ -40,3 +40,13 @@ def require(config: ClusterConfig) -> None:
         raise LabError(f"a lab without `monitors` starts its own Ceph: {problem}")
     if reason := shaping_refusal(config):
         raise LabError(f"links can't have a rate, delay or loss here: {reason}")
+
+
+def require_store(config: ClusterConfig) -> None:
+    """Raise LabError if a new lab's server would look for etcd on its own loopback, where nothing runs yet."""
+    store = config.server.store
+    if len(config.lab.servers) == 1 and store.backend == "etcd" and "endpoints" not in store.parameters:
+        raise LabError(
+            "server.store: a lab with one server starts no etcd. "
+            "Name yours in `parameters.endpoints`, give three nodes the role server, or leave the store out"
+        )
