@@ -20,6 +20,15 @@ lab:
   manifests: [two-racks/shop.yaml]
 """
 UP = "moorings up -f cluster.yaml --name $LAB --wait 300"
+KILLED_UP = f"""
+{UP} >up.log 2>&1 &
+until test -e labs/$LAB/nodes/spine-1/bird.conf; do
+    kill -0 $! || {{ wait $! || echo "exit code $?"; cat up.log; exit 1; }}
+    sleep 0.02
+done
+kill -9 $!
+wait
+"""
 SHOP = "172.20.12.200"
 
 
@@ -31,7 +40,7 @@ def machine():
         (machine.directory / "cluster.yaml").write_text(FILE)
         before = machine.state()
         machine.run("moorings addresses -f cluster.yaml --name $LAB -o json >predicted.json")
-        machine.run(f"{UP} >/dev/null 2>&1 & until ls labs/*/nodes/spine-1/bird.conf; do kill -0 $!; sleep 0.02; done; kill -9 $!")
+        machine.run(KILLED_UP)
         machine.run(UP, timeout=600)
         yield machine
         machine.run("moorings down $LAB")
