@@ -54,4 +54,4 @@ def test_only_synced_commits_survive(make_lab):
         return int(lab.wait_for("the database is back", lambda: lab.exec("database", *PYTHON, COUNT, file).stdout, timeout=90))
 
     assert orders("/mnt/FULL.db") >= len(acknowledged)
-    assert orders("/mnt/OFF.db") < len(acknowledged)
+    assert orders("/mnt/OFF.db") < len(acknowledged), "nothing was lost: is another program syncing this machine's disks?"

@@ -92,6 +92,7 @@ def wait_for_results(lab, pattern):
     lab.wait_for(f"the pod meets {pattern!r} everywhere", all_match, 120)
 
 
+@pytest.mark.alone  # another test's `sync` would save the unsynced data
 def test_a_power_cut_keeps_what_was_synced_and_loses_the_rest(lab, pods):
     """It writes until the cut: the machine may write its dirty pages back at any time."""
     each_place = f"for place in {' '.join(PLACES[1:])}; do cd /$place; %s; done"

@@ -14,11 +14,13 @@ EXAMPLES = sorted(file.parent.name for file in Path(__file__).parents[3].glob("l
 SECONDS = 600
 
 pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.timeout(SECONDS + 60)]
-AT_A_HIGH_RATE = ("two-racks",)
-"""Their sample server forks for each request, and can't keep up beside other labs"""
+ALONE = (
+    "two-racks",  # its sample server forks for each request, and can't keep up beside other labs
+    "database-power-cut",  # it expects unsynced data to be lost, which other tests can make the kernel write back
+)
 
 
-@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.alone] if name in AT_A_HIGH_RATE else []) for name in EXAMPLES])
+@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.alone] if name in ALONE else []) for name in EXAMPLES])
 def test_a_copy_of_the_example_passes(name, tmp_path):
     copy = run([sys.executable, "-m", "moorings_core.cli", "examples", name, str(tmp_path)]).stdout.strip()
     report = tmp_path / "report.xml"
