@@ -12,7 +12,19 @@
 #   libvirt  labs, libvirt and its Python binding
 set -eu
 cd "$(dirname "$0")/.."
-export PATH="$PATH:/usr/local/sbin:/usr/sbin:/sbin:$PWD/build/bin" LC_ALL=C
+
+# Another clone's programs must not count as installed: they are gone under sudo, in the next shell, and on tests' own machines.
+path_without_other_clones() (
+    IFS=:
+    set -f
+    for directory in $PATH; do
+        clone="$directory/../.."
+        if [ ! -d "$clone/labs/moorings_labs" ] || [ "$clone" -ef . ]; then printf '%s:' "$directory"; fi
+    done
+)
+
+PATH="$(path_without_other_clones)/usr/local/sbin:/usr/sbin:/sbin:$PWD/build/bin"
+export PATH LC_ALL=C
 export UV_SYSTEM_CERTS="${UV_SYSTEM_CERTS:-true}"  # like apt and pip, trust the CA of a company's proxy
 umask 022  # what root sets up is also run by the clone's owner, and by other users in tests
 

@@ -9,7 +9,7 @@ import pytest
 PROGRAMS = "labs present-tool install present-deb present-rpm\nlabs absent-tool install absent-deb absent-rpm\n"
 
 
-def set_up(directory, managers, user=0, manager='echo "$*" >>calls'):
+def set_up(directory, managers, user=0, manager='echo "$*" >>calls', search=()):
     """Run set-up where package managers only record their arguments; return its result and their install calls."""
     shutil.copytree(Path(__file__).parents[2] / "scripts", directory / "scripts")
     (directory / "scripts/programs.txt").write_text(PROGRAMS)
@@ -20,7 +20,7 @@ def set_up(directory, managers, user=0, manager='echo "$*" >>calls'):
     for name, body in ({"present-tool": "", "uv": "", "id": f"echo {user}"} | dict.fromkeys(managers, manager)).items():
         (directory / "bin" / name).write_text(f"#!/bin/sh\n{body}\n")
         (directory / "bin" / name).chmod(0o755)
-    variables = {"PATH": str(directory / "bin")}
+    variables = {"PATH": ":".join(map(str, [*search, directory / "bin"]))}
     result = subprocess.run([directory / "scripts/setup.sh"], env=variables, capture_output=True, text=True, start_new_session=True)
     return result, [line for line in (directory / "calls").read_text().splitlines() if line.startswith("install")]
 
@@ -44,3 +44,15 @@ def test_ctrl_c_lets_dpkg_finish(tmp_path):
     interrupted_apt = '[ -z "$DEBIAN_FRONTEND" ] || { kill -INT -$PPID; echo installed >>calls; }'
     result, calls = set_up(tmp_path, ["apt-get", "dpkg-query"], manager=interrupted_apt)
     assert (result.returncode, calls) == (130, ["installed"])
+
+
+@pytest.mark.parametrize(("project", "is_clone"), [("other clone", True), ("other project", False)])
+@pytest.mark.parametrize("folder", [".venv/bin", "build/bin"])
+def test_a_program_of_another_clone_does_not_count_as_installed(tmp_path, project, is_clone, folder):
+    programs = tmp_path / project / folder
+    programs.mkdir(parents=True)
+    (programs / "absent-tool").touch(0o755)
+    if is_clone:
+        (tmp_path / project / "labs/moorings_labs").mkdir(parents=True)
+    result, _ = set_up(tmp_path, ["apt-get", "dpkg-query"], search=[programs])
+    assert ("installing absent-deb" in result.stdout) == is_clone
