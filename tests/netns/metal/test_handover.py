@@ -135,11 +135,18 @@ def connect_from(segment, port, address=FOUR):
     return connection
 
 
+async def route_without_agents(segment, nodes, address, node):
+    """Lead the client to one node for good. A speaker whose process stalls gives its addresses up, and deletes their closed flows."""
+    await asyncio.gather(*(each.stop() for each in nodes.values()))
+    segment.ip("client", f"neigh replace {address} lladdr {segment.mac(node)} dev eth0 nud permanent")
+
+
 @pytest.mark.parametrize("address", [FOUR, SIX])
 @pytest.mark.parametrize("moment", ["after the listing", "before the deletion"])
 async def test_a_connection_that_reuses_the_ports_of_a_closed_flow_keeps_its_own(segment, client, monkeypatch, address, moment):
     """Clients keep coming to a node that has lost an address, until they learn of the next holder."""
-    async with connected(segment, client, address) as (_, _, node):
+    async with connected(segment, client, address) as (nodes, _, node):
+        await route_without_agents(segment, nodes, address, node)
         list_flows, delete = Conntrack.flows, Conntrack.delete
 
         def closed_by_port():
