@@ -179,9 +179,12 @@ async def test_addresses_are_released_and_an_exhausted_pool_is_reported(client) 
         await asyncio.gather(controller, return_exceptions=True)
 
 
+@pytest.mark.alone  # a node that stalls for longer than FENCE gives its address up
 async def test_nodes_that_have_ipv6_addresses_alone_agree_by_them_and_other_clusters_on_the_link_do_not_count(segment) -> None:
     def begin(name: str, key: bytes) -> tuple[Layer2, asyncio.Task[None]]:
-        made = Layer2(name, ({"n1": "fd31::11", "n2": "fd31::12"}[name],), lambda address: None, netns=segment.path(name))
+        own = {"n1": "fd31::11", "n2": "fd31::12"}[name]
+        # A node that misses another takes nothing until some host answers on the link.
+        made = Layer2(name, (own,), lambda address: None, neighbours=lambda: ["fd31::1"], netns=segment.path(name))
         made.want("fd31::c8", "web")
         return made, asyncio.create_task(made.run(key))
 
