@@ -62,7 +62,7 @@ def main() -> None:
     memory = 1024
     seconds = SECONDS
     if words == ["eviction"]:
-        command = [*WITH_CGROUP_V2, *PYTEST, *EVICTION]
+        command = [*WITH_CGROUP_V2, *WITH_LOOP, *PYTEST, *EVICTION]
         memory = 4096
     if words == ["cluster"]:
         command = [*PYTEST, "tests/e2e/clusters/test_systemd.py"]
