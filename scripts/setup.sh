@@ -161,6 +161,7 @@ for program in haproxy bird birdc sshd restic $ceph_programs; do
 done
 if wanted tests; then
     upstream_suites
+    .venv/bin/python scripts/host_wheels.py
 elif wanted go; then
     find_go || fail "Go is not installed, and no Go module proxy answers"
 fi
