@@ -1,4 +1,4 @@
-"""Records the source lines that a process runs, in a file that all processes of a Python environment share.
+"""Records the source lines that a process runs, on a device that all processes of a Python environment share.
 
 coverage.py saves its data when a process exits, and tests end most processes with SIGKILL. A byte in a shared mapping survives that.
 Each line reports only once per process (PEP 669), so the tests run at their usual speed. This needs Python 3.12.
@@ -8,22 +8,30 @@ The environment imports this file at start-up, so it uses only modules that are 
 
 import marshal
 import mmap
+import os
 import sys
 
-OFFSETS, LINES = "offsets", "lines"
-"""Files in the data folder: where each source file's lines begin, and one byte for each line"""
+INDEX = "index"
+"""A file in the data folder: the device, its label, and where each source file's lines begin"""
+
+
+def open_marks(folder):
+    """Return the offsets of the source files, and the mapping with one byte for each line. Raises OSError."""
+    with open(f"{folder}/{INDEX}", "rb") as file:
+        device, label, offsets = marshal.loads(file.read())
+    with open(device, "r+b", buffering=0) as file:
+        if file.read(len(label)) != label:  # after a reboot, that name may belong to somebody's volume
+            raise OSError(f"{device} no longer holds the marks of {folder}")
+        return offsets, mmap.mmap(file.fileno(), file.seek(0, os.SEEK_END))
 
 
 def start(folder):
-    """Record from now on, unless this process can't open the data, as in another root or as another user."""
+    """Record from now on, unless this process can't open the data, as in a container or as another user."""
     monitoring = sys.monitoring
     if monitoring.get_tool(monitoring.COVERAGE_ID):  # `site` reads a virtual environment's .pth files twice
         return
     try:
-        with open(f"{folder}/{OFFSETS}", "rb") as file:
-            offsets = marshal.loads(file.read())
-        with open(f"{folder}/{LINES}", "r+b") as file:
-            lines = mmap.mmap(file.fileno(), 0)
+        offsets, lines = open_marks(folder)
     except OSError:
         return
 
