@@ -9,9 +9,10 @@ from __future__ import annotations
 import marshal
 import mmap
 import os
-import subprocess
 from collections.abc import Iterable
 from pathlib import Path
+
+from moorings_core.kernel import loop_devices
 
 from . import recorder
 
@@ -33,7 +34,7 @@ def create(folder: Path, sources: Iterable[Path]) -> None:
     _detach(image)
     image.unlink(missing_ok=True)  # a process of the earlier run may still write to it
     image.write_bytes(label.ljust(size, b"\0"))
-    (device,) = _losetup("--find", "--show", image)
+    device = loop_devices.attach(image, direct_io=False, name=IMAGE).path
     (folder / recorder.INDEX).write_bytes(marshal.dumps((device, label, offsets)))
 
 
@@ -52,9 +53,5 @@ def _slots(file: Path) -> int:
 
 
 def _detach(image: Path) -> None:
-    for device in _losetup("--noheadings", "--output=NAME", "--associated", image):
-        _losetup("--detach", device)
-
-
-def _losetup(*arguments: str | Path) -> list[str]:
-    return subprocess.check_output(["losetup", *arguments], text=True, timeout=60).split()
+    if image.exists():
+        loop_devices.detach(loop_devices.identity(image), IMAGE)
