@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig
-from moorings_core.ports.parameters import Declaration, Parameter
+from moorings_core.ports.parameters import Capability, Declaration, Parameter
 from moorings_core.suggestions import nearest
 
 from .backends import BrokenBackend, installed, registered
@@ -59,6 +59,14 @@ def declaration(port: str, backend: str) -> Declaration | None:
     """Return what a backend declares, None where it declares nothing. Raises BrokenBackend."""
     group = f"{port}.parameters"
     return registered(group, backend) if backend in installed(group) else None
+
+
+def capabilities(port: str, backend: str, parameters: Mapping[str, Any]) -> frozenset[Capability] | None:
+    """Return what a backend offers with these parameters; None if it does not say, or is not installed here. Raises BrokenBackend."""
+    declared = declaration(port, backend)
+    if declared is None or declared.capabilities is None:
+        return None
+    return frozenset(declared.capabilities(parameters))
 
 
 def is_routed_outside(network: NetworkConfig) -> bool:

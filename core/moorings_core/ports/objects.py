@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
@@ -48,3 +49,30 @@ def key_of(obj: Object) -> Key:
     """Return the key of an object from its metadata."""
     metadata = obj["metadata"]
     return tuple.__new__(Key, (metadata.get("namespace", ""), metadata["name"]))  # in half the time of Key(...), at every event
+
+
+def name_of(obj: Object) -> str:
+    """Return an object's name."""
+    name: str = obj["metadata"]["name"]
+    return name
+
+
+def uid_of(obj: Object) -> str:
+    """Return the UID of a stored object."""
+    uid: str = obj["metadata"]["uid"]
+    return uid
+
+
+def labels_of(obj: Object) -> Mapping[str, str]:
+    """Return an object's labels."""
+    return obj["metadata"].get("labels") or {}
+
+
+def annotations_of(obj: Object) -> Mapping[str, str]:
+    """Return an object's annotations."""
+    return obj["metadata"].get("annotations") or {}
+
+
+def is_deleting(obj: Object) -> bool:
+    """Whether an object's deletion has been requested."""
+    return bool(obj["metadata"].get("deletionTimestamp"))

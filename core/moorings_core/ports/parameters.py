@@ -7,14 +7,34 @@ goes on working: nothing is known of its parameters, so any are passed on.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
+from enum import StrEnum
 from typing import Any
 
 from .objects import Object
 
 Check = Callable[[Any], str]
 """Returns "" for a value that works, else what was expected"""
+
+
+class Capability(StrEnum):
+    """Something that workloads may rely on. A plan names the objects that lose it when the next backend lacks it."""
+
+    ENCRYPTION = "encryption"
+    """Network: of the traffic between nodes. Storage: of the volumes."""
+    NETWORK_POLICIES = "network policies"
+    EGRESS_ADDRESSES = "egress addresses"
+    LOAD_BALANCERS = "load balancers"
+    ROUTES = "routes"
+    """Cloud: to the nodes' pod ranges. Gateway: Ingresses and the Gateway API's routes."""
+    SNAPSHOTS = "snapshots"
+    GROWTH = "growth"
+    BLOCK_VOLUMES = "block volumes"
+    SHARED_VOLUMES = "shared volumes"
+    """Several nodes can use a volume at once."""
+    DURABILITY = "durability"
+    """Store: objects survive a restart."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +90,7 @@ class Declaration:
     election_leases: of a cloud: a prefix; nodes may take the Leases in kube-system that are named by it and a Service's UID.
     located_by: of a cloud: the parameters that say where its resources are. With other values it would not find them.
     controller_in_server: a storage backend whose CSI controller service runs in the server, see `storage`.
+    capabilities: returns what the backend offers with the given parameters. Without it, nothing is known about that.
     """
 
     parameters: Sequence[Parameter] = ()
@@ -87,3 +108,4 @@ class Declaration:
     located_by: Sequence[str] = ()
     fences: bool = False
     controller_in_server: bool = False
+    capabilities: Callable[[Mapping[str, Any]], Collection[Capability]] | None = None

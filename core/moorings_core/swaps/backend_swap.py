@@ -9,6 +9,7 @@ from typing import Any, TypedDict
 from moorings_core.config.parameters import SHARED
 from moorings_core.config.storage_choice import OF_CLASS
 from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Object
 
 from .choice import Choice, Section
@@ -16,6 +17,14 @@ from .choice import Choice, Section
 TIMED_OUT = "TimedOut"
 CANCELLED = "Cancelled"
 STEP_FAILED = "StepFailed"
+UNVERIFIED = (Waiver.SKIP_PROBES, Waiver.SKIP_HEALTH_CHECK)
+FORCED = {
+    "network": (*UNVERIFIED, Waiver.ALLOW_UNOWNED_PODS, Waiver.ALLOW_PARTITION),
+    "services": UNVERIFIED,
+    "dns": (*UNVERIFIED, Waiver.ALLOW_DNS_LOSS),
+    "storage": (Waiver.ALLOW_UNOWNED_PODS,),
+}
+"""What the option `force` stands for in each port"""
 
 
 class SwapFailed(MooringsError):
@@ -51,6 +60,13 @@ class Options(TypedDict, total=False):
     keepSeconds: int
     readAll: bool
     remove: bool
+    skipProbes: bool
+    skipHealthCheck: bool
+    allowUnownedPods: bool
+    allowPartition: bool
+    allowDnsLoss: bool
+    allowDataLoss: bool
+    allowStranding: bool
 
 
 class Spec(TypedDict, total=False):
@@ -100,6 +116,13 @@ def phase_of(swap: Object) -> Phase:
 def section_of(spec: Spec) -> Section:
     """Return the section that a swap changes."""
     return Section(spec["port"], spec.get("name", ""))
+
+
+def waivers_of(spec: Spec) -> frozenset[Waiver]:
+    """Return the guards that a swap's options switch off."""
+    options: Mapping[str, object] = spec.get("options", {})
+    forced = FORCED.get(spec["port"], ()) if options.get("force") else ()
+    return frozenset(waiver for waiver in Waiver if options.get(waiver) or waiver in forced)
 
 
 def target_of(spec: Spec, source: Choice) -> Choice:

@@ -17,7 +17,7 @@ from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object
 
 from . import stored_file
-from .backend_swap import Options, SwapFailed, section_of
+from .backend_swap import Options, SwapFailed, section_of, waivers_of
 from .choice import Choice
 from .directives import Directive, Report, Stage, annotation, encode, has_agent
 from .node_barrier import NodeBarrier, some
@@ -39,6 +39,7 @@ class SwapRun:
         self.spec = record.spec
         self.section = section_of(record.spec)
         self.options: Options = record.spec.get("options", {})
+        self.waivers = waivers_of(record.spec)
         self.source = source
         self.target = target
         self.nodes = nodes

@@ -45,6 +45,14 @@ spec:
                       are kept.'}
                   readAll: {type: boolean, description: 'Storage: default true. False trusts changed block tracking.'}
                   remove: {type: boolean, description: 'Storage: the class is removed.'}
+                  skipProbes: {type: boolean, description: 'Network, services, DNS: don''t send test traffic through the new backend.'}
+                  skipHealthCheck: {type: boolean, description: Don't wait until the workloads are as healthy as before the swap.}
+                  allowUnownedPods: {type: boolean, description: 'Storage, external network: also restart pods that have no controller.'}
+                  allowPartition: {type: boolean, description: 'External network: moved and unmoved pods need not reach each other during the
+                      swap.'}
+                  allowDnsLoss: {type: boolean, description: 'DNS: continue even if network policies keep pods from the new server.'}
+                  allowDataLoss: {type: boolean, description: Continue even if data is destroyed.}
+                  allowStranding: {type: boolean, description: Continue even if a workload can't run afterwards.}
             required: [port]
             x-kubernetes-validations:
             - {rule: self == oldSelf, message: 'Value is immutable: create a BackendSwap with another name'}

@@ -46,6 +46,13 @@ def _spec() -> Object:
         "keepSeconds": about(INTEGER | {"minimum": 0, "maximum": 1 << 32}, "Storage: how long the old volumes are kept."),
         "readAll": about(BOOLEAN, "Storage: default true. False trusts changed block tracking."),
         "remove": about(BOOLEAN, "Storage: the class is removed."),
+        "skipProbes": about(BOOLEAN, "Network, services, DNS: don't send test traffic through the new backend."),
+        "skipHealthCheck": about(BOOLEAN, "Don't wait until the workloads are as healthy as before the swap."),
+        "allowUnownedPods": about(BOOLEAN, "Storage, external network: also restart pods that have no controller."),
+        "allowPartition": about(BOOLEAN, "External network: moved and unmoved pods need not reach each other during the swap."),
+        "allowDnsLoss": about(BOOLEAN, "DNS: continue even if network policies keep pods from the new server."),
+        "allowDataLoss": about(BOOLEAN, "Continue even if data is destroyed."),
+        "allowStranding": about(BOOLEAN, "Continue even if a workload can't run afterwards."),
     }
     fields = {
         "port": about(TEXT | {"enum": PORTS}, "What is swapped."),
