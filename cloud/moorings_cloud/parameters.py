@@ -8,7 +8,7 @@ from ipaddress import IPv4Network
 from typing import Any
 
 from moorings_core.config import parameter_types
-from moorings_core.ports.parameters import Check, Declaration, Parameter
+from moorings_core.ports.parameters import Capability, Check, Declaration, Parameter, always
 
 
 def _pools(value: Any) -> str:
@@ -48,7 +48,23 @@ def _bgp(value: Any) -> str:
     return ""
 
 
-NONE = Declaration(meaning="no cloud provider")
+def _metal_capabilities(parameters: Mapping[str, Any]) -> set[Capability]:
+    """Load balancers need addresses: from `pools`, or from MetalLB's IPAddressPools."""
+    offered = set()
+    if parameters.get("pools") or parameters.get("metallb"):
+        offered.add(Capability.LOAD_BALANCERS)
+    if parameters.get("egressAddresses"):
+        offered.add(Capability.EGRESS_ADDRESSES)
+    return offered
+
+
+def _vendor_capabilities(parameters: Mapping[str, Any]) -> set[Capability]:
+    if parameters.get("routes", "auto") in (None, False, "none"):
+        return {Capability.LOAD_BALANCERS}
+    return {Capability.LOAD_BALANCERS, Capability.ROUTES}
+
+
+NONE = Declaration(meaning="no cloud provider", capabilities=always())
 METAL = Declaration(
     (
         Parameter(
@@ -79,6 +95,7 @@ METAL = Declaration(
         Parameter("egressNodeSelector", "labels", "only nodes with these labels hold egress addresses", "all nodes", _labels),
     ),
     meaning="addresses for LoadBalancer Services, announced by ARP, neighbour discovery and BGP",
+    capabilities=_metal_capabilities,
     address_pools="pools",
     election_leases="metal-",
 )
@@ -112,6 +129,7 @@ AWS = Declaration(
         Parameter("endpoint", "URL", "the URL of the API, such as a private endpoint", "AWS' own", parameter_types.text),
     ),
     meaning="network load balancers, nodes and routes of AWS",
+    capabilities=_vendor_capabilities,
     located_by=("region",),
     initializes_nodes=True,
 )
@@ -215,6 +233,7 @@ GCE = Declaration(
         ),
     ),
     meaning="load balancers, machines and routes of Google Compute Engine",
+    capabilities=_vendor_capabilities,
     located_by=("project", "region"),
     initializes_nodes=True,
 )
@@ -292,6 +311,7 @@ LIBVIRT = Declaration(
         *METAL.parameters,
     ),
     meaning="virtual machines of libvirt as nodes, and addresses for LoadBalancer Services from pools",
+    capabilities=_metal_capabilities,
     address_pools=METAL.address_pools,
     election_leases=METAL.election_leases,
     initializes_nodes=True,

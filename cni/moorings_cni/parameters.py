@@ -8,7 +8,7 @@ from typing import Any
 
 from moorings_core.config import parameter_types
 from moorings_core.ports.network import NetworkError
-from moorings_core.ports.parameters import Declaration, Parameter
+from moorings_core.ports.parameters import Capability, Declaration, Parameter, always
 
 MAX_CHAINED = 16
 LINK_NAME_BYTES = 15
@@ -56,6 +56,7 @@ PROBE_IMAGE = Parameter(
     "probeImage", "text", "busybox image that verifies swaps of `external` and `chained`", "busybox:1.37", parameter_types.text
 )
 EXTERNAL = Declaration((PROBE_IMAGE,), "another CNI plugin, which you install")
+CAPABILITIES = (Capability.NETWORK_POLICIES, Capability.EGRESS_ADDRESSES)
 COMMON = (
     Parameter(
         "confDir", parameter_types.PATH, "the runtime's directory of CNI configuration", "below the agent's directory", parameter_types.text
@@ -101,6 +102,7 @@ VXLAN = Declaration(
     ),
     meaning="tunnels over any network between nodes that passes UDP",
     filters_pods=True,
+    capabilities=always(*CAPABILITIES),
 )
 WIREGUARD = Declaration(
     (
@@ -110,6 +112,7 @@ WIREGUARD = Declaration(
     ),
     meaning="encrypted tunnels over any network between nodes that passes UDP",
     filters_pods=True,
+    capabilities=always(*CAPABILITIES, Capability.ENCRYPTION),
 )
 ROUTED = Declaration(
     (
@@ -124,6 +127,7 @@ ROUTED = Declaration(
     ),
     "routes between nodes, without tunnels",
     filters_pods=True,
+    capabilities=always(*CAPABILITIES),
 )
 UNDERLAY = Declaration(
     (
@@ -135,4 +139,5 @@ UNDERLAY = Declaration(
     meaning="pods in the nodes' own network",
     routed_outside_if="outside",
     filters_pods=True,
+    capabilities=always(*CAPABILITIES),
 )

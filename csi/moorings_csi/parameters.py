@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from moorings_core.config import parameter_types
-from moorings_core.ports.parameters import Check, Declaration, Parameter
+from moorings_core.ports.parameters import Capability, Check, Declaration, Parameter
 
 from . import encryption
 
@@ -47,6 +47,44 @@ def class_parameter(*known: str) -> Parameter:
         return f"{unknown[0]!r} is not a parameter of its StorageClasses; known: {', '.join(known)}" if unknown else ""
 
     return Parameter("class", "mapping", f"parameters of the StorageClass, in place of {', '.join(known[:-1])} and {known[-1]}", "", check)
+
+
+def is_on(parameters: Mapping[str, Any], switch: str) -> bool:
+    """Whether an entry of `storage` sets a parameter of its StorageClass to true, in `class` or else beside it."""
+    of_class = parameters.get("class") or {}
+    return str(of_class.get(switch, parameters.get(switch))).lower() == "true"
+
+
+def class_capabilities(
+    parameters: Mapping[str, Any], *, offered: Sequence[Capability], encrypted_by: Sequence[str] = ()
+) -> set[Capability]:
+    """Return what a driver offers, with growth if the class allows it, and encryption if one of the parameters `encrypted_by` is true."""
+    found = set(offered)
+    if parameters.get("allowVolumeExpansion", True):
+        found.add(Capability.GROWTH)
+    if any(is_on(parameters, switch) for switch in encrypted_by):
+        found.add(Capability.ENCRYPTION)
+    return found
+
+
+def device_capabilities(parameters: Mapping[str, Any], *, encrypted_by: Sequence[str] = (encryption.ENCRYPTED,)) -> set[Capability]:
+    """Return the capabilities of a driver whose volumes can be block devices and have snapshots."""
+    return class_capabilities(parameters, offered=(Capability.BLOCK_VOLUMES, Capability.SNAPSHOTS), encrypted_by=encrypted_by)
+
+
+def _image_capabilities(parameters: Mapping[str, Any]) -> set[Capability]:
+    """Snapshots need reflinks. The host's file system may have them, but only `poolFsType` guarantees one that does."""
+    found = device_capabilities(parameters)
+    if parameters.get("poolFsType") not in ("xfs", "btrfs"):
+        found.remove(Capability.SNAPSHOTS)
+    return found
+
+
+def _hostpath_capabilities(parameters: Mapping[str, Any]) -> set[Capability]:
+    found = class_capabilities(parameters, offered=(Capability.SNAPSHOTS,))
+    if is_on(parameters, "shared"):
+        found.add(Capability.SHARED_VOLUMES)
+    return found
 
 
 def _not_shared(value: Any) -> str:
@@ -129,9 +167,12 @@ IMAGE = Declaration(
         ),
     ),
     "a volume is a file behind a loop device",
+    capabilities=_image_capabilities,
 )
-BTRFS = Declaration((*_file_pool(("btrfs",)), *_pool(_not_shared)), "a volume is a btrfs subvolume")
-HOSTPATH = Declaration(_pool(parameter_types.word_flag), meaning="a volume is a directory, whose size is not enforced")
+BTRFS = Declaration((*_file_pool(("btrfs",)), *_pool(_not_shared)), "a volume is a btrfs subvolume", capabilities=device_capabilities)
+HOSTPATH = Declaration(
+    _pool(parameter_types.word_flag), meaning="a volume is a directory, whose size is not enforced", capabilities=_hostpath_capabilities
+)
 EXTERNAL = Declaration(
     (
         Parameter("driver", "text", "name of the CSI driver", "", parameter_types.text, required=True),

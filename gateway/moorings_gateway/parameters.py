@@ -9,7 +9,7 @@ from typing import Any
 
 from moorings_core.config.parameter_types import flag, mapping, one_of, whole
 from moorings_core.ports.objects import Object
-from moorings_core.ports.parameters import Declaration, Parameter
+from moorings_core.ports.parameters import Capability, Declaration, Parameter, always
 
 from .resources import GROUP
 
@@ -83,7 +83,7 @@ def _rule(group: str, resources: list[str], verbs: list[str]) -> Object:
     return {"apiGroups": [group], "resources": resources, "verbs": verbs}
 
 
-NONE = Declaration(meaning="Ingresses and Gateways are left to other controllers")
+NONE = Declaration(meaning="Ingresses and Gateways are left to other controllers", capabilities=always())
 HAPROXY = Declaration(
     (
         Parameter("nodeSelector", "labels", "the nodes that run the gateway and get its private keys", "all nodes", _texts_by_name),
@@ -124,6 +124,7 @@ HAPROXY = Declaration(
         Parameter("nodePortsPerNamespace", "number", "the maximum number of nodePorts per namespace", "half, at least 64", whole(1, 65535)),
     ),
     "Ingress and the Gateway API, served by HAProxy on the nodes",
+    capabilities=always(Capability.ROUTES),
     lab_defaults={"issuer": "local"},
     server_rules=(
         _rule("", ["secrets", "configmaps", "services"], READ + WRITE),

@@ -10,10 +10,11 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import Any
+from typing import Any, TypeVar
 
 from .objects import Object
 
+T = TypeVar("T")
 Check = Callable[[Any], str]
 """Returns "" for a value that works, else what was expected"""
 
@@ -32,7 +33,7 @@ class Capability(StrEnum):
     GROWTH = "growth"
     BLOCK_VOLUMES = "block volumes"
     SHARED_VOLUMES = "shared volumes"
-    """Several nodes can use a volume at once."""
+    """Several nodes can mount a volume's file system at once. Sharing only raw block devices does not count."""
     DURABILITY = "durability"
     """Store: objects survive a restart."""
 
@@ -90,7 +91,8 @@ class Declaration:
     election_leases: of a cloud: a prefix; nodes may take the Leases in kube-system that are named by it and a Service's UID.
     located_by: of a cloud: the parameters that say where its resources are. With other values it would not find them.
     controller_in_server: a storage backend whose CSI controller service runs in the server, see `storage`.
-    capabilities: returns what the backend offers with the given parameters. Without it, nothing is known about that.
+    capabilities: returns what the backend offers with the given parameters. Without it, nothing is known about that. What depends on
+    the host counts only if the parameters guarantee it.
     """
 
     parameters: Sequence[Parameter] = ()
@@ -109,3 +111,8 @@ class Declaration:
     fences: bool = False
     controller_in_server: bool = False
     capabilities: Callable[[Mapping[str, Any]], Collection[Capability]] | None = None
+
+
+def always(*items: T) -> Callable[[Mapping[str, Any]], Sequence[T]]:
+    """Return a function for a `Declaration` whose result does not depend on the parameters."""
+    return lambda _parameters: items

@@ -6,7 +6,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from moorings_core.config import parameter_types
-from moorings_core.ports.parameters import Declaration, Parameter
+from moorings_core.ports.parameters import Capability, Declaration, Parameter, always
 
 
 def _endpoints(value: Any) -> str:
@@ -21,8 +21,8 @@ def _transaction(value: Any) -> str:
     return "" if isinstance(value, int) and 1 <= value <= 1000 else f"expected a whole number from 1 to 1000, got {value!r}"
 
 
-SQLITE = Declaration(meaning="a local file on the server; needs no setup")
-MEMORY = Declaration(meaning="in memory, and lost when the server stops; for tests")
+SQLITE = Declaration(meaning="a local file on the server; needs no setup", capabilities=always(Capability.DURABILITY))
+MEMORY = Declaration(meaning="in memory, and lost when the server stops; for tests", capabilities=always())
 ETCD = Declaration(
     (
         Parameter("endpoints", "list of URLs", "the URLs of all etcd members", "[http://127.0.0.1:2379]", _endpoints),
@@ -39,4 +39,5 @@ ETCD = Declaration(
         ),
     ),
     "an etcd cluster, which several servers can share",
+    capabilities=always(Capability.DURABILITY),
 )

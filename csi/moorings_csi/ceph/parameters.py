@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import Any
 
 from moorings_core.config import parameter_types
-from moorings_core.ports.parameters import Declaration, Parameter, SecretUse
+from moorings_core.ports.parameters import Capability, Declaration, Parameter, SecretUse
 from moorings_csi import encryption
-from moorings_csi.parameters import CLASS, FS_TYPES
+from moorings_csi.parameters import CLASS, FS_TYPES, class_capabilities, device_capabilities
 
 POOL = "volumes"
 FILESYSTEM = "cephfs"
@@ -78,6 +79,7 @@ CEPH = Declaration(
         *(parameter for parameter in encryption.declared_parameters() if parameter.secret is None),
     ),
     "a volume is an RBD image of Ceph, and follows its pod when a node is lost",
+    capabilities=device_capabilities,
     csi_driver={"attachRequired": True, "storageCapacity": False, "volumeLifecycleModes": ["Persistent"]},
     takes_driver_name=True,
     fences=True,
@@ -91,6 +93,7 @@ CEPHFS = Declaration(
         *_connection("cephfs", "the monitors of `ceph`; in a lab, the lab's Ceph", ()),
     ),
     "a volume is a directory of CephFS with a quota, which pods on many nodes share",
+    capabilities=partial(class_capabilities, offered=(Capability.SHARED_VOLUMES, Capability.SNAPSHOTS)),
     csi_driver={"attachRequired": False, "storageCapacity": False, "volumeLifecycleModes": ["Persistent"]},
     takes_driver_name=True,
 )

@@ -2,18 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from moorings_core.config import parameter_types
-from moorings_core.ports.parameters import Declaration, Parameter
+from moorings_core.ports.parameters import Capability, Declaration, Parameter
 from moorings_csi import encryption
-from moorings_csi.parameters import CLASS, FS_TYPES
+from moorings_csi.parameters import CLASS, FS_TYPES, device_capabilities
 
 
 def disks_declaration(
-    meaning: str, of_class: Sequence[Parameter] = (), of_driver: Sequence[Parameter] = (), *, luks_switch: str = "", in_server: bool = False
+    meaning: str,
+    of_class: Sequence[Parameter] = (),
+    of_driver: Sequence[Parameter] = (),
+    *,
+    luks_switch: str = "",
+    in_server: bool = False,
+    capabilities: Callable[[Mapping[str, Any]], Collection[Capability]] | None = None,
 ) -> Declaration:
     """Return the declaration of a storage backend whose volumes are disks of a cloud. of_class: what the cloud makes disks by.
 
@@ -53,6 +60,7 @@ def disks_declaration(
         },
         takes_driver_name=True,
         controller_in_server=in_server,
+        capabilities=capabilities,
     )
 
 
@@ -62,6 +70,14 @@ def _texts(**meanings: str) -> Sequence[Parameter]:
 
 def _labels(value: Any) -> str:
     return "" if value is None or isinstance(value, Mapping | str) else f"expected a mapping such as {{team: shop}}, got {value!r}"
+
+
+def _gce_capabilities(parameters: Mapping[str, Any]) -> set[Capability]:
+    """Encryption counts if the key is the user's own: LUKS, or a key in Cloud KMS."""
+    found = device_capabilities(parameters)
+    if any(source.get("disk-encryption-kms-key") for source in (parameters, parameters.get("class") or {})):
+        found.add(Capability.ENCRYPTION)
+    return found
 
 
 ENDPOINT = Parameter(
@@ -96,6 +112,7 @@ GCE = disks_declaration(
     ),
     luks_switch=encryption.ENCRYPTED,
     in_server=True,
+    capabilities=_gce_capabilities,
 )
 AWS = disks_declaration(
     "a volume is an EBS volume",
@@ -123,6 +140,7 @@ AWS = disks_declaration(
     ),
     luks_switch="luks",
     in_server=True,
+    capabilities=partial(device_capabilities, encrypted_by=("luks", "encrypted")),
 )
 LIBVIRT = disks_declaration(
     "a volume is a qcow2 file in a storage pool of the hypervisor",
@@ -130,4 +148,5 @@ LIBVIRT = disks_declaration(
     (Parameter("hypervisors", "list of URIs, or {name: URI}", "libvirt daemons", "as in `cloud`, or the local hypervisor"),),
     luks_switch=encryption.ENCRYPTED,
     in_server=True,
+    capabilities=device_capabilities,
 )

@@ -10,7 +10,7 @@ from typing import Any
 from moorings_core.config import parameter_types
 from moorings_core.ports.parameters import Declaration, Parameter
 from moorings_csi import encryption
-from moorings_csi.parameters import CLASS, CSI_DRIVER, SMALLEST_POOL, class_parameter
+from moorings_csi.parameters import CLASS, CSI_DRIVER, SMALLEST_POOL, class_parameter, device_capabilities
 
 FS_TYPES = ("ext4", "xfs")
 """Not btrfs: before Linux 6.7 a clone can't be mounted beside its source"""
@@ -86,5 +86,6 @@ LVM = Declaration(
         class_parameter("fsType", "thin", *CLASS_PARAMETERS),
     ),
     "a volume is a logical volume of LVM",
+    capabilities=device_capabilities,
     csi_driver={"volumeLifecycleModes": ["Persistent"]},
 )

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import ipaddress
 import re
+from functools import partial
 from typing import Any
 
 from moorings_core.config import parameter_types
-from moorings_core.ports.parameters import Declaration, Parameter
-from moorings_csi.parameters import CLASS, class_parameter
+from moorings_core.ports.parameters import Capability, Declaration, Parameter
+from moorings_csi.parameters import CLASS, class_capabilities, class_parameter
 
 MAX_PATH = 1024
 
@@ -46,6 +47,7 @@ NFS = Declaration(
         class_parameter("server", "path"),
     ),
     "a volume is a directory on an NFS export, whose size is not enforced",
+    capabilities=partial(class_capabilities, offered=(Capability.SHARED_VOLUMES,)),
     # A volume's root has mode 777, and root_squash would refuse the chown for fsGroup.
     csi_driver={"attachRequired": False, "storageCapacity": False, "volumeLifecycleModes": ["Persistent"], "fsGroupPolicy": "None"},
 )
