@@ -185,7 +185,7 @@ def test_what_can_not_succeed_is_said_with_what_helps_and_the_pod_is_never_stopp
     db.lab.exec("app", "dd", "if=/dev/urandom", "of=/data/more", "bs=1M", "count=40", namespace=db.namespace)
     old = db.volumes()
     for words, said in (
-        (["--class", "local"], "pod app has no owner: --force restarts"),
+        (["--class", "local"], "pod app has no owner: --allow-unowned-pods restarts"),
         (["--force", "--class", "subvolumes", "--size", "1Ti"], "not enough room: the volume needs 1Ti"),
         (["--force", "--size", "1Mi"], "can only become larger"),
         (["--force", "--class", "nope"], "choose one of everywhere, local"),

@@ -124,14 +124,13 @@ async def test_a_renamed_driver_also_runs_under_its_old_name_while_that_has_volu
         ("local", {"parameters": {"driver": "absent.example.com"}}, "no node runs absent.example.com"),
         ("second", {"parameters": {"capacity": "2Gi"}}, "all classes of image share it"),
         ("slow", {"backend": "hostpath"}, "needs the name slow-next"),
-        ("fast", {"backend": "hostpath"}, "needs the name fast-former"),
         ("own", {"options": {"remove": True}}, "kubectl delete storageclass own"),
         ("typo", {}, "name a backend"),
     ],
 )
 async def test_a_refusal_changes_nothing(world, name, spec, message):
     await world.scene.bound("data", driver=IMAGE)
-    await world.api.create(storage_class("slow-next"), storage_class("fast-former"))
+    await world.api.create(storage_class("slow-next"))
     before = await everything(world)
     with pytest.raises(SwapRefused, match=f"{message}.*nothing was changed"):
         await swap(world, name, **spec)

@@ -12,12 +12,13 @@ from moorings_core.component_helpers.csi_nodes import drivers_by_node
 from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.config.storage_choice import OF_CSI_DRIVER
 from moorings_core.controllers.framework import View
-from moorings_core.controllers.volumes.moves.preflight import Refused, check_pods, is_ephemeral, source_of
+from moorings_core.controllers.volumes.moves.preflight import Refused, check_new_volume, check_pods, is_ephemeral, source_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import reason_of
+from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.storage import is_controlled_by_server
-from moorings_core.swaps.backend_swap import SwapFailed
+from moorings_core.swaps.backend_swap import SwapFailed, waivers_of
 
 from . import moves
 from .class_objects import find_helper
@@ -25,6 +26,7 @@ from .class_plan import CARRIED_OVER, OF_VOLUMES
 from .cluster_view import listed, read_view
 from .drift import stale_claims
 from .leftovers import drivers_with_data
+from .namespace_checks import secret_refusals
 from .server import stored_config
 from .swap_plan import SwapPlan
 
@@ -84,34 +86,36 @@ async def check_claims(client: Client, plan: SwapPlan) -> list[str]:
     """Return what becomes of each claim. Raises SwapFailed if one can't move."""
     stale = await stale_claims(client, plan.change.wanted, plan.old_class)
     notes = _carried_over(plan)
-    claims = []
+    moving = []
     for bound in stale:
         if bound.is_movable(returned=plan.moves_returned_volumes):
-            claims.append(bound.claim)
+            moving.append(bound)
         elif is_ephemeral(bound.claim):
             notes.append(f"{key_of(bound.claim)}: is ephemeral and is not moved: the next pod gets the new backend")
         else:
             notes.append(f"{key_of(bound.claim)}: stays on the volume that `moorings volume back` returned it to")
-    if plan.change.differs(["provisioner"]):
-        await find_helper(client, plan.name, "former")
+    claims = [bound.claim for bound in moving]
     if claims:
         await find_helper(client, plan.name, "next")
         view = await read_view(client)
-        _require_movable(claims, view, force=plan.spec.get("options", {}).get("force", False))
+        _require_movable(claims, plan.provisioner, view, force=Waiver.ALLOW_UNOWNED_PODS in waivers_of(plan.spec))
         notes += moves.budget_warnings(view, [key_of(claim) for claim in claims])
     if plan.spec.get("dryRun"):
         notes += [f"{key_of(claim)}: moves to a new volume of class {plan.name}" for claim in claims]
+    elif missing := await secret_refusals(client, moving, plan.change.wanted):
+        raise SwapFailed("; ".join(missing))
     return notes
 
 
-def _require_movable(claims: Sequence[Object], view: View, *, force: bool) -> None:
+def _require_movable(claims: Sequence[Object], driver: str, view: View, *, force: bool) -> None:
     refusals = []
     for claim in claims:
         key = key_of(claim)
         if moves.unfinished(view, key):
             continue
         try:
-            source_of(claim, key.name, view)
+            source = source_of(claim, key.name, view)
+            check_new_volume(claim, source["spec"]["accessModes"], driver, view)
             check_pods(moves.users(view, key), force=force, relocates=False)
         except Refused as refusal:
             refusals.append(f"{key}: {refusal}")

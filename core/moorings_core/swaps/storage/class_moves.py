@@ -12,6 +12,7 @@ from moorings_core.component_helpers.volume_moves import COPYING, FAILED, PENDIN
 from moorings_core.controllers import timestamps
 from moorings_core.controllers.volumes.moves.start import is_over
 from moorings_core.ports.errors import ApiError, NotFound
+from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Key, Object, key_of
 from moorings_core.swaps.run import SwapRun
 
@@ -30,7 +31,9 @@ FindClaims = Callable[[], Awaitable[Sequence[BoundClaim]]]
 
 def move_spec(run: SwapRun) -> Object:
     """Return what all moves of a swap have."""
-    options = {name: value for name, value in run.options.items() if name in ("force", "keepSeconds", "readAll")}
+    options = {name: value for name, value in run.options.items() if name in ("keepSeconds", "readAll")}
+    if Waiver.ALLOW_UNOWNED_PODS in run.waivers:
+        options["force"] = True
     return options | {"storageClassName": run.section.name}
 
 

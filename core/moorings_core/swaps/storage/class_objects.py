@@ -37,10 +37,15 @@ def as_manifest(live: Object | None) -> Object:
     return live | {"metadata": {field: value for field, value in live["metadata"].items() if field in ("name", "labels", "annotations")}}
 
 
+def _label(suffix: str) -> str:
+    """A suffix may be numbered, as in former-2."""
+    return HELPER_LABELS[suffix.partition("-")[0]]
+
+
 async def find_helper(client: Client, name: str, suffix: str) -> Object | None:
     """Return a helper class. Raises SwapFailed if a user's class has its name."""
     helper = await find(client, STORAGE_CLASSES, f"{name}-{suffix}")
-    if helper is not None and HELPER_LABELS[suffix] not in (helper["metadata"].get("labels") or {}):
+    if helper is not None and _label(suffix) not in (helper["metadata"].get("labels") or {}):
         raise SwapFailed(
             f"the swap of class {name} needs the name {name}-{suffix}, which another StorageClass has: rename or delete that one"
         )
@@ -50,7 +55,7 @@ async def find_helper(client: Client, name: str, suffix: str) -> Object | None:
 async def put_helper(client: Client, original: Object, suffix: str) -> Object:
     """Make a helper class a copy of another class, and return it. Raises SwapFailed, ApiError."""
     name = original["metadata"]["name"]
-    metadata: Object = {"name": f"{name}-{suffix}", "labels": {HELPER_LABELS[suffix]: "true"}}
+    metadata: Object = {"name": f"{name}-{suffix}", "labels": {_label(suffix): "true"}}
     if keys := (original["metadata"].get("annotations") or {}).get(class_secrets.KEYS):
         metadata["annotations"] = {class_secrets.KEYS: keys}
     helper = original | {"metadata": metadata}

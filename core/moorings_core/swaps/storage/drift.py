@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Iterable
 from contextlib import suppress
 from typing import NamedTuple
 
@@ -16,7 +17,7 @@ from moorings_core.csi_sidecars.class_parameters import fs_type_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import StorageConfig
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, is_deleting, key_of, name_of
 from moorings_core.swaps.backend_swap import Status
 
 from .class_objects import find
@@ -60,16 +61,22 @@ def moves_have_begun(status: Status) -> bool:
 
 async def stale_claims(client: Client, wanted: Object, live: Object | None) -> list[BoundClaim]:
     """Return the claims of a class whose volumes are not as `wanted` makes them, by namespace and name. Raises ApiError."""
-    claims = sorted(await listed(client, PERSISTENT_VOLUME_CLAIMS), key=key_of)
-    stale = {
-        volume["metadata"]["name"]: volume
-        for volume in await volumes_of(client, wanted["metadata"]["name"])
-        if driver_of(volume) != wanted["provisioner"] or made_with(volume, live or wanted) != (wanted.get("parameters") or {})
-    }
+    stale = [volume for volume in await volumes_of(client, name_of(wanted)) if is_stale(volume, wanted, live)]
+    return bound_claims(await listed(client, PERSISTENT_VOLUME_CLAIMS), stale) if stale else []
+
+
+def is_stale(volume: Object, wanted: Object, live: Object | None) -> bool:
+    """Whether a volume of a class is not as `wanted` makes them."""
+    return bool(driver_of(volume) != wanted["provisioner"] or made_with(volume, live or wanted) != (wanted.get("parameters") or {}))
+
+
+def bound_claims(claims: Iterable[Object], volumes: Iterable[Object]) -> list[BoundClaim]:
+    """Return the users' claims that have one of some volumes, by namespace and name."""
+    by_name = {name_of(volume): volume for volume in volumes}
     return [
-        BoundClaim(claim, stale[claim["spec"]["volumeName"]])
-        for claim in claims
-        if claim["spec"].get("volumeName") in stale and not move_of(claim) and "deletionTimestamp" not in claim["metadata"]
+        BoundClaim(claim, by_name[claim["spec"]["volumeName"]])
+        for claim in sorted(claims, key=key_of)
+        if claim["spec"].get("volumeName") in by_name and not move_of(claim) and not is_deleting(claim)
     ]
 
 

@@ -28,6 +28,7 @@ from .class_objects import FORMER_CLASS, delete_exactly, find
 from .cluster_view import listed
 from .drift import volumes_of
 from .driver_set import DriverSet, running, to_keep
+from .former_classes import StorageInventory
 
 DELETION_SECONDS = 30.0
 POLL_SECONDS = 0.1
@@ -76,10 +77,11 @@ async def drop_unused_drivers(client: Client, swap: str = "") -> Sequence[str]:
     storage = load_text(stored["data"][FILE]).storage
     with_data = await drivers_with_data(client)
     used = with_data | running(storage, {}).keys()
-    for storage_class in await listed(client, STORAGE_CLASSES):
+    inventory = await StorageInventory.read(client)
+    for storage_class in inventory.classes.values():
         if FORMER_CLASS not in (storage_class["metadata"].get("labels") or {}):
             used.add(storage_class["provisioner"])
-        elif storage_class["provisioner"] not in with_data:
+        elif storage_class["provisioner"] not in with_data or inventory.is_superseded(storage_class):
             await delete_exactly(client, STORAGE_CLASSES, storage_class)
     drivers = running(storage, kept_drivers(stored))
     kept = to_keep({name: driver for name, driver in drivers.items() if name in used}, storage)

@@ -9,16 +9,11 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from dataclasses import asdict, replace
-from datetime import UTC, datetime
+from dataclasses import replace
 
-from moorings_core.client.resources import CONFIG_MAPS, CSI_DRIVERS, STORAGE_CLASSES
+from moorings_core.client.resources import CSI_DRIVERS
 from moorings_core.component_helpers.volume_moves import FORMER_OF, SWAP, annotation, is_former
 from moorings_core.config import load_text, with_storage
-from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
-from moorings_core.config.passwords import extract_passwords
-from moorings_core.config.storage_choice import kept_drivers
-from moorings_core.controllers import timestamps
 from moorings_core.ports.objects import Object
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.backend_swap import SwapFailed
@@ -32,7 +27,6 @@ from moorings_core.swaps.steps import Steps
 from . import checks, new_drivers, trial
 from .class_moves import ClassMoves
 from .class_objects import (
-    as_manifest,
     delete_exactly,
     delete_helper,
     find,
@@ -44,8 +38,10 @@ from .class_objects import (
 )
 from .class_plan import OF_VOLUMES, provisioner
 from .drift import BoundClaim, note_parameters, stale_claims, volumes_of
+from .former_classes import StorageInventory, former_suffix
 from .leftovers import await_deletions, drivers_with_data, drop_unused_drivers, pin_drivers
-from .swap_plan import Origin, SwapPlan
+from .origin import read_origin
+from .swap_plan import SwapPlan
 
 MOVING_SECONDS = 365 * 86400.0
 """Moves are bounded by their progress. A deadline would also pass while the server is down, and undo hours of copying"""
@@ -56,7 +52,7 @@ class StorageSteps(Steps):
 
     async def check(self, run: SwapRun) -> None:
         """Record what exists, and refuse what can't work."""
-        await run.remember(origin=await _read_origin(run))
+        await run.remember(origin=await read_origin(run.client, run.section.name, run.target))
         plan = _plan(run)
         if plan.removes:
             if not run.options.get("remove"):
@@ -92,9 +88,8 @@ class StorageSteps(Steps):
         await note_parameters(run.client, plan.name)
         if not plan.is_outside_file:
             await run.choose(run.target)  # first: a server that starts creates the missing classes of the file
+        await _keep_old_class(run, plan)
         if not plan.removes:
-            if plan.old_class is not None and plan.change.differs(["provisioner"]):
-                await put_helper(run.client, plan.old_class, "former")
             await put_class(run.client, plan.change.wanted, plan.old_class)
         elif plan.old_entry is not None:
             await remove_class(run.client, plan.name, provisioner(plan.old_entry.backend, plan.old_entry.parameters))
@@ -156,16 +151,15 @@ def _plan(run: SwapRun) -> SwapPlan:
     return SwapPlan(run.spec, run.section.split_passwords(run.target)[0], run.state["origin"])
 
 
-async def _read_origin(run: SwapRun) -> Origin:
-    stored = await run.client.get(CONFIG_MAPS, NAME, NAMESPACE)
-    csi_driver = await find(run.client, CSI_DRIVERS, provisioner(run.target.backend, run.target.parameters)) if run.target.backend else None
-    return {
-        "entries": [asdict(entry) for entry in load_text(extract_passwords(stored["data"][FILE])[0]).storage],
-        "kept": kept_drivers(stored),
-        "storageClass": as_manifest(await find(run.client, STORAGE_CLASSES, run.section.name)),
-        "csiDriver": as_manifest(csi_driver),
-        "time": timestamps.stamp(datetime.now(UTC)),
-    }
+async def _keep_old_class(run: SwapRun, plan: SwapPlan) -> None:
+    """Copy the class for its snapshots. A copy that an earlier swap has made for its own snapshots outlives a rollback."""
+    if "formerSuffix" not in run.state:
+        inventory = await StorageInventory.read(run.client)
+        suffix = former_suffix(plan, inventory)
+        present = inventory.classes.get(f"{plan.name}-{suffix}")
+        await run.remember(formerSuffix="" if present and inventory.is_needed(present) else suffix)
+    if run.state["formerSuffix"]:
+        await put_helper(run.client, plan.origin["storageClass"], run.state["formerSuffix"])
 
 
 @asynccontextmanager
@@ -190,8 +184,8 @@ async def _restore_class(run: SwapRun, plan: SwapPlan) -> None:
         await put_class(run.client, plan.old_class, None if plan.removes else plan.change.wanted)
     elif not plan.removes:
         await remove_class(run.client, plan.name, plan.provisioner)
-    if not plan.removes and plan.change.differs(["provisioner"]):
-        await delete_helper(run.client, plan.name, "former")
+    if suffix := run.state.get("formerSuffix"):
+        await delete_helper(run.client, plan.name, suffix)
 
 
 def _in_old_order(text: str, plan: SwapPlan) -> str:

@@ -47,6 +47,13 @@ class SwapPlan:
         """Whether the class is to go; then `entry` and what follows from it do not apply."""
         return not self.target.backend
 
+    @property
+    def deletes_class(self) -> bool:
+        """Whether the StorageClass goes with its entry; another driver's class of that name stays."""
+        if not self.removes or self.old_entry is None or self.old_class is None:
+            return False
+        return bool(self.old_class["provisioner"] == provisioner(self.old_entry.backend, self.old_entry.parameters))
+
     @cached_property
     def old_entries(self) -> Sequence[StorageConfig]:
         """The file's `storage` before."""
@@ -101,7 +108,7 @@ class SwapPlan:
         """The driver that makes the class' volumes afterwards."""
         return provisioner(self.target.backend, self.target.parameters)
 
-    @property
+    @cached_property
     def moves_returned_volumes(self) -> bool:
         """Whether volumes move that a user has returned to: only if the class changes its volumes, or the swap asks for nothing else."""
         return self.change.differs(OF_VOLUMES) or (not self.spec.get("replace") and self.old_entry in (None, self.entry))

@@ -69,14 +69,17 @@ def wanted_volume(spec: Object, claim: Object, source: Object, view: View) -> Wa
     if storage_class is None or storage_class["provisioner"] == NO_PROVISIONER:
         known = ", ".join(sorted(each["metadata"]["name"] for each in view.all(STORAGE_CLASSES) if each["provisioner"] != NO_PROVISIONER))
         raise Refused(f"there is no StorageClass {name!r} with a provisioner: choose one of {known or 'none'} with --class")
-    least = max(str(source["spec"]["capacity"]["storage"]), requested(claim), key=size)
+    least = least_size(claim, source)
     if size(spec.get("size") or least) < size(least):
         raise Refused(f"a volume can only become larger: it has {least}, and --size asks for {spec['size']}")
     modes = spec.get("accessModes") or source["spec"]["accessModes"]
-    if set(modes) == {"ReadOnlyMany"}:
-        raise Refused("a ReadOnlyMany volume can't be filled: add --access-mode ReadWriteOnce --access-mode ReadOnlyMany")
-    _check_attributes(claim, storage_class["provisioner"], view)
+    check_new_volume(claim, modes, storage_class["provisioner"], view)
     return Wanted(storage_class, None, spec.get("size") or least, modes)
+
+
+def least_size(claim: Object, source: Object) -> str:
+    """Return the size of a claim's new volume, unless a move asks for more."""
+    return max(str(source["spec"]["capacity"]["storage"]), requested(claim), key=size)
 
 
 def check_pods(users: Sequence[Object], *, force: bool, relocates: bool) -> None:
@@ -92,7 +95,10 @@ def check_pods(users: Sequence[Object], *, force: bool, relocates: bool) -> None
         if controller_of(pod) is None and relocates:
             raise Refused(f"pod {name} has no owner that would recreate it on the new volume's node: `{kubectl('delete pod', pod)}` first")
         if controller_of(pod) is None and not force:
-            raise Refused(f"pod {name} has no owner: --force restarts its containers on the new volume, or `{kubectl('delete pod', pod)}`")
+            raise Refused(
+                f"pod {name} has no owner: --allow-unowned-pods restarts its containers on the new volume, "
+                f"or `{kubectl('delete pod', pod)}`"
+            )
 
 
 def check_access_modes(users: Sequence[Object], modes: Sequence[str]) -> None:
@@ -145,7 +151,10 @@ def _former(spec: Object, claim: Object, view: View) -> Wanted:
     return Wanted(None, volume, capacity, volume["spec"]["accessModes"])
 
 
-def _check_attributes(claim: Object, driver: str, view: View) -> None:
+def check_new_volume(claim: Object, modes: Sequence[str], driver: str, view: View) -> None:
+    """Raise Refused if a driver's volume with these access modes can't be made for a claim, or not be filled."""
+    if set(modes) == {"ReadOnlyMany"}:
+        raise Refused("a ReadOnlyMany volume can't be filled: add --access-mode ReadWriteOnce --access-mode ReadOnlyMany")
     name = claim["spec"].get("volumeAttributesClassName")
     if name and (view.get(VOLUME_ATTRIBUTES_CLASSES, name) or {}).get("driverName") != driver:
         raise Refused(f"the claim's VolumeAttributesClass {name} is not of {driver}: `{kubectl('edit pvc', claim)}`, and name one that is")
