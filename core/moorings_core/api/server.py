@@ -40,6 +40,7 @@ from .admission.write_guards import WriteGuards
 from .aggregator.aggregation import Aggregator
 from .aggregator.proxy_identity import CONFIG_MAP, ProxyIdentity
 from .apiextensions.crd_controller import CrdController
+from .apiextensions.own_definitions import upgrade_definitions
 from .audit.audit_log import AuditLog
 from .authentication import Authenticator
 from .bootstrap import create_missing, objects, token_tracking, with_stored_storage
@@ -238,6 +239,7 @@ class ApiServer:
         definitions = [each for each in wanted if each[0].kind == "CustomResourceDefinition"]
         await create_missing(client, [each for each in wanted if each[0].kind != "CustomResourceDefinition"])
         await create_missing(LocalClient(self.core, SYSTEM, validates=False), definitions)  # to validate these takes 0.3 s
+        await upgrade_definitions(LocalClient(self.core, SYSTEM, validates=False), (definition for _, definition in definitions))
         pod_groups = self._options.config.server.has_gate(GENERIC_WORKLOAD)
         await _commit(client, bootstrap_policy.plan_reconciliation(self._stored, pod_groups=pod_groups))
 
