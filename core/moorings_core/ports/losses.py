@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import NamedTuple
 
 from .objects import Key, Object, key_of
+
+MAX_NAMED = 10
 
 
 class Waiver(StrEnum):
@@ -43,6 +45,7 @@ class LossKind(StrEnum):
     POD = "pod"
     DATA = "data"
     PROTECTION = "protection"
+    FUNCTION = "function"
 
 
 class ObjectName(NamedTuple):
@@ -75,6 +78,39 @@ class Loss:
     objects: Sequence[ObjectName] = ()
     advice: str = ""
     waiver: Waiver | None = None
+    unnamed: int = 0
+    """How many more objects there are"""
+
+    @classmethod
+    def from_json(cls, tree: Object) -> Loss:
+        """Return the loss that `to_json` has written."""
+        objects = [ObjectName(name["kind"], name["namespace"], name["name"], name["detail"]) for name in tree["objects"]]
+        waiver = next((waiver for waiver in Waiver if waiver.flag == tree["flag"]), None)
+        return cls(LossKind(tree["kind"]), tree["subject"], objects, tree["advice"], waiver, tree["count"] - len(objects))
+
+    def to_json(self, limit: int | None = None) -> Object:
+        """Return the loss with at most so many of its objects."""
+        return {
+            "kind": self.kind.value,
+            "subject": self.subject,
+            "objects": [name._asdict() for name in self.objects[:limit]],
+            "count": len(self.objects) + self.unnamed,
+            "advice": self.advice,
+            "flag": self.waiver.flag if self.waiver else "",
+        }
+
+    def is_allowed(self, waivers: Collection[Waiver]) -> bool:
+        """Whether a change may cause this loss."""
+        return self.waiver is None or self.waiver in waivers
+
+    @property
+    def refusal(self) -> str:
+        """Why a change stops without the waiver."""
+        return f"you would lose {self}. {self.waiver.flag} accepts that" if self.waiver else ""
+
+    def __str__(self) -> str:
+        text = f"{self.subject} {enumeration([str(name) for name in self.objects], self.unnamed)}".rstrip()
+        return f"{text}; {self.advice}" if self.advice else text
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,3 +120,11 @@ class Forecast:
     losses: Sequence[Loss] = ()
     refusals: Sequence[str] = ()
     notes: Sequence[str] = ()
+
+
+def enumeration(names: Sequence[str], unnamed: int = 0) -> str:
+    """Return "a, b and c", or the first names and the number of the others."""
+    parts = list(names[:MAX_NAMED])
+    if others := len(names) - len(parts) + unnamed:
+        parts.append(f"{others} more")
+    return f"{', '.join(parts[:-1])} and {parts[-1]}" if len(parts) > 1 else "".join(parts)

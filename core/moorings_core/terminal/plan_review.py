@@ -1,0 +1,75 @@
+"""Shows a plan to the user, and decides whether the command carries it out."""
+
+from __future__ import annotations
+
+import json
+import signal
+import sys
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+
+from .plan_output import plan_json, plan_text
+from .plans import Plan, PlanRefused
+from .progress import say
+
+PRINT = partial(print, flush=True)
+
+
+@dataclass(frozen=True, slots=True)
+class Review:
+    """How a command treats its plan."""
+
+    dry_run: bool = False
+    output: str = "text"
+    may_ask: bool = False
+    """Whether a user at a terminal has to agree to losses"""
+    write: Callable[[str], None] = PRINT
+
+    @property
+    def asks(self) -> bool:
+        """Whether losses lead to a question."""
+        return self.may_ask and not self.dry_run and is_at_terminal()
+
+    def show(self, plan: Plan) -> None:
+        """Print a plan."""
+        if text := json.dumps(plan_json(plan), indent=2) if self.output == "json" else plan_text(plan):
+            self.write(text)
+
+    def report(self, text: str) -> None:
+        """Print a result of the command, without spoiling its JSON."""
+        if self.output == "json":
+            say(text)
+        else:
+            self.write(text)
+
+    def accepts(self, plan: Plan) -> bool:
+        """Print a plan, and return whether to carry it out. Raises MooringsError if it is refused or declined."""
+        self.show(plan)
+        self.require_consent(plan)
+        return not self.dry_run
+
+    def require_consent(self, plan: Plan, outcome: str = "nothing was changed") -> None:
+        """Raise MooringsError if a plan is refused, or the user declines its losses."""
+        plan.require_possible(outcome)
+        if not plan.losses or not self.asks:
+            return
+        if self.output == "json" or not (sys.stdout.isatty() or self.write is say):
+            say(plan_text(plan))
+        if ask("Continue with these losses? [y/N]").lower() not in ("y", "yes"):
+            raise PlanRefused(f"the plan was declined; {outcome}")
+
+
+def is_at_terminal() -> bool:
+    """Whether a user can see a question and answer it."""
+    return sys.stdin is not None and sys.stdin.isatty() and sys.stderr.isatty()
+
+
+def ask(question: str) -> str:
+    """Return the line that the user types. Raises KeyboardInterrupt."""
+    handler = signal.signal(signal.SIGINT, signal.default_int_handler)  # asyncio's handler would wait for the end of the line
+    try:
+        print(question, end=" ", file=sys.stderr, flush=True)
+        return sys.stdin.readline().strip()
+    finally:
+        signal.signal(signal.SIGINT, handler)
