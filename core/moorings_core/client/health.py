@@ -1,0 +1,138 @@
+"""The meaning of "done" for every change: the workloads, Services and claims that were healthy before it are healthy again."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Awaitable, Callable, Collection, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+
+from moorings_core.component_helpers import workload_health
+from moorings_core.component_helpers.conditions import is_ready
+from moorings_core.component_helpers.workload_health import Baseline, Reading
+from moorings_core.ports.client import Client
+from moorings_core.ports.errors import ApiError, Forbidden, MooringsError
+from moorings_core.ports.losses import Waiver, enumeration
+from moorings_core.ports.objects import Key, key_of, name_of
+
+from . import resources
+from .paging import all_of
+
+CONTROLLERS = (
+    resources.DEPLOYMENTS,
+    resources.REPLICA_SETS,
+    resources.STATEFUL_SETS,
+    resources.DAEMON_SETS,
+    resources.REPLICATION_CONTROLLERS,
+)
+POLL_SECONDS = 0.25
+IDLE_FACTOR = 4
+"""A pause lasts this many times as long as the survey before it, which limits the load on a large cluster"""
+LEAST_SECONDS = 10.0
+"""Even a command with a short timeout has to complete one survey"""
+SKIP_ADVICE = f"{Waiver.SKIP_HEALTH_CHECK.flag} continues without this check"
+
+
+class Unhealthy(MooringsError):
+    """Objects that were healthy before a change are not, or their health can't be read."""
+
+
+@dataclass(frozen=True, slots=True)
+class Survey:
+    """The health of a cluster at one moment, and how long its readiness probes need to notice a fault."""
+
+    readings: Sequence[Reading]
+    probe_seconds: float
+
+    @property
+    def notes(self) -> list[str]:
+        """What a change can't be judged by."""
+        ill = [str(reading) for reading in self.readings if reading.level.healthy < reading.level.wanted]
+        return [f"already unhealthy: {enumeration(ill)}"] if ill else []
+
+
+async def survey(client: Client, *, without_nodes: Collection[str] = (), without_pods: Collection[Key] = ()) -> Survey:
+    """Read a cluster's health, as if some nodes and pods were gone. Raises ApiError, Unhealthy."""
+    try:
+        nodes = {name_of(node) for node in await all_of(client, resources.NODES) if is_ready(node)} - set(without_nodes)
+        pods = [pod for pod in await all_of(client, resources.PODS) if key_of(pod) not in without_pods]
+        controllers = {resource.kind: await all_of(client, resource) for resource in CONTROLLERS}
+        services = await all_of(client, resources.SERVICES)
+        slices = await all_of(client, resources.ENDPOINT_SLICES)
+        claims = await all_of(client, resources.PERSISTENT_VOLUME_CLAIMS)
+    except Forbidden as error:
+        raise Unhealthy(f"the health of the workloads can't be read: {error}. {SKIP_ADVICE}") from None
+
+    def judge() -> Survey:
+        readings = [
+            *workload_health.of_workloads(controllers, pods, nodes),
+            *workload_health.of_services(services, slices),
+            *workload_health.of_claims(claims),
+        ]
+        return Survey(readings, workload_health.probe_seconds(pods))
+
+    return await asyncio.to_thread(judge)  # in a server, a large cluster would hold up the requests
+
+
+async def await_health(
+    client: Client,
+    baseline: Baseline,
+    seconds: float,
+    change: str,
+    progress: Callable[[str], Awaitable[None]],
+    without_nodes: Collection[str] = (),
+) -> None:
+    """Return once each object of a baseline has been seen at its level, or is deleted. Raises Unhealthy, which names the others.
+
+    They need not be healthy at the same moment, which a large cluster never is. progress: gets what is awaited.
+    """
+    problem = "the API does not answer"
+    with suppress(TimeoutError):
+        async with asyncio.timeout(max(seconds, LEAST_SECONDS)):
+            while baseline.levels:
+                started = time.monotonic()
+                try:
+                    readings = (await survey(client, without_nodes=without_nodes)).readings
+                except (ApiError, OSError) as error:  # the change may be a restart of the server
+                    problem = f"the API does not answer: {error}"
+                else:
+                    worse = list(filter(baseline.is_missed_by, readings))
+                    if not worse:
+                        break
+                    baseline = Baseline({reading.id: baseline.levels[reading.id] for reading in worse})
+                    problem = enumeration([str(reading) for reading in worse])
+                    await progress(f"the workloads to recover: {problem}")
+                await asyncio.sleep(max(POLL_SECONDS, min(IDLE_FACTOR * (time.monotonic() - started), LEAST_SECONDS)))
+            return
+    raise Unhealthy(f"not healthy again after {change}: {problem}. `kubectl describe` shows why; {SKIP_ADVICE}")
+
+
+class HealthCheck:
+    """A command's check: `record` before a change, and `confirm` after each of its steps. Both raise Unhealthy."""
+
+    def __init__(self, client: Client, seconds: float, waivers: Collection[Waiver], say: Callable[[str], None]) -> None:
+        self._client = client
+        self._seconds = seconds
+        self._is_skipped = Waiver.SKIP_HEALTH_CHECK in waivers
+        self._say = say
+        self._baseline = Baseline({})
+        self._awaited = ""
+
+    async def record(self, without_pods: Collection[Key] = ()) -> None:
+        """Record what is healthy now, apart from pods whose loss the user has accepted."""
+        if self._is_skipped:
+            return
+        found = await survey(self._client, without_pods=without_pods)
+        self._baseline = Baseline.of(found.readings)
+        for note in () if without_pods else found.notes:
+            self._say(f"  {note}")
+
+    async def confirm(self, change: str, without_nodes: Collection[str] = ()) -> None:
+        """Wait until all of that is healthy again, without the help of nodes that are about to go."""
+        await await_health(self._client, self._baseline, self._seconds, change, self._show, without_nodes)
+
+    async def _show(self, awaited: str) -> None:
+        if awaited != self._awaited:
+            self._awaited = awaited
+            self._say(f"  waiting for {awaited}")

@@ -1,0 +1,178 @@
+"""How healthy a cluster's workloads, Services and claims are, and which have become worse. Pure.
+
+Ready pods are counted from the pods themselves: the status of a Deployment may not show an eviction yet.
+Source: core/v1 Probe, for its timers; discovery/v1 EndpointConditions, where an absent `ready` means true.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from moorings_core.ports.losses import ObjectName
+from moorings_core.ports.objects import Object, is_deleting, key_of, labels_of, uid_of
+
+from .conditions import is_ready
+
+READY_PODS = "has {healthy} of {wanted} pods Ready"
+READINESS = "is not Ready"
+ENDPOINTS = "has no ready endpoint"
+ADDRESS = "has no load balancer address"
+BINDING = "is not Bound"
+MAX_PROBE_SECONDS = 60.0
+SERVICE_NAME = "kubernetes.io/service-name"
+
+
+class Level(NamedTuple):
+    """How many of an object's parts are healthy, and how many it should have."""
+
+    healthy: int
+    wanted: int
+
+
+@dataclass(frozen=True, slots=True)
+class Reading:
+    """One aspect of an object's health. The symptom says what is wrong if the level is too low."""
+
+    name: ObjectName
+    uid: str
+    symptom: str
+    level: Level
+
+    @property
+    def id(self) -> str:
+        """Short, because a BackendSwap stores one for each reading."""
+        return hashlib.blake2s(f"{self.uid} {self.symptom == ADDRESS}".encode(), digest_size=5).hexdigest()
+
+    def __str__(self) -> str:
+        return f"{self.name.kind} {self.name} {self.symptom.format(**self.level._asdict())}"
+
+
+@dataclass(frozen=True, slots=True)
+class Baseline:
+    """The levels before a change, by the ids of their readings."""
+
+    levels: Mapping[str, Level]
+
+    @classmethod
+    def of(cls, readings: Iterable[Reading]) -> Baseline:
+        """Record what is at least partly healthy."""
+        return cls({reading.id: reading.level for reading in readings if reading.level.healthy})
+
+    @classmethod
+    def from_text(cls, text: str) -> Baseline:
+        """Read what `to_text` has written."""
+        entries = (entry.split(":") for entry in text.split())
+        return cls({name: Level(int(healthy), int(wanted)) for name, healthy, wanted in entries})
+
+    def to_text(self) -> str:
+        """Return about 15 bytes for each level."""
+        return " ".join(f"{name}:{level.healthy}:{level.wanted}" for name, level in self.levels.items())
+
+    def is_missed_by(self, reading: Reading) -> bool:
+        """Whether an object has fewer healthy parts than before, and scaling it down does not explain that."""
+        before = self.levels.get(reading.id)
+        if before is None:
+            return False
+        return reading.level.healthy < min(before.healthy, reading.level.wanted)
+
+
+def of_workloads(controllers: Mapping[str, Sequence[Object]], pods: Iterable[Object], nodes: Collection[str]) -> Iterator[Reading]:
+    """Yield a reading for each top-level controller, and for each pod without one.
+
+    controllers: by kind. nodes: those on which a pod counts as Ready. What belongs to any other node is not expected to run.
+    """
+    known = {uid_of(controller): controller for group in controllers.values() for controller in group}
+    ready = Counter[str]()
+    present = Counter[str]()
+    misplaced = Counter[str]()
+    others: dict[str, ObjectName] = {}
+    for pod in filter(is_expected_to_run, pods):
+        name, uid = _workload_of(pod, known)
+        node = pod["spec"].get("nodeName")
+        if node in nodes and is_ready(pod):
+            ready[uid] += 1
+        if node and node not in nodes:
+            misplaced[uid] += 1
+        present[uid] += 1
+        if uid not in known and name.kind != "Job":
+            others[uid] = name
+    for kind, group in controllers.items():
+        for controller in group:
+            uid = uid_of(controller)
+            if is_deleting(controller) or owner_of(controller).get("uid") in known:
+                continue
+            wanted = controller["spec"].get("replicas", 1)
+            if kind == "DaemonSet":
+                wanted = (controller.get("status") or {}).get("desiredNumberScheduled", 0) - misplaced[uid]
+            yield Reading(ObjectName.of(kind, controller), uid, READY_PODS, Level(min(ready[uid], wanted), wanted))
+    for uid, name in others.items():
+        wanted = present[uid] - misplaced[uid] if name.kind == "Node" else present[uid]
+        yield Reading(name, uid, READINESS if name.kind == "Pod" else READY_PODS, Level(ready[uid], wanted))
+
+
+def of_services(services: Iterable[Object], slices: Iterable[Object]) -> Iterator[Reading]:
+    """Yield each Service's endpoints and address. One without any endpoint wants none: its workload tells whether pods are missing."""
+    backed = set()
+    served = set()
+    for endpoint_slice in slices:
+        key = (key_of(endpoint_slice).namespace, labels_of(endpoint_slice).get(SERVICE_NAME))
+        for endpoint in endpoint_slice.get("endpoints") or ():
+            conditions = endpoint.get("conditions") or {}
+            if not conditions.get("terminating"):
+                backed.add(key)
+            if conditions.get("ready", True):
+                served.add(key)
+    for service in services:
+        if is_deleting(service):
+            continue
+        name = ObjectName.of("Service", service)
+        yield Reading(name, uid_of(service), ENDPOINTS, Level(int(key_of(service) in served), int(key_of(service) in backed)))
+        if service["spec"].get("type") == "LoadBalancer":
+            balancer = (service.get("status") or {}).get("loadBalancer") or {}
+            yield Reading(name, uid_of(service), ADDRESS, Level(1 if balancer.get("ingress") else 0, 1))
+
+
+def of_claims(claims: Iterable[Object]) -> Iterator[Reading]:
+    """Yield whether each claim has its volume. A Pending one may be waiting for its first pod."""
+    for claim in claims:
+        phase = (claim.get("status") or {}).get("phase", "Pending")
+        if phase != "Pending" and not is_deleting(claim):
+            yield Reading(ObjectName.of("PersistentVolumeClaim", claim), uid_of(claim), BINDING, Level(int(phase == "Bound"), 1))
+
+
+def probe_seconds(pods: Iterable[Object]) -> float:
+    """Return how long readiness probes need to notice that a pod has lost what it depends on. An open port does not show that."""
+    longest = 0.0
+    for pod in filter(is_ready, pods):
+        for container in (*pod["spec"]["containers"], *(pod["spec"].get("initContainers") or ())):
+            probe = container.get("readinessProbe")
+            if probe and "tcpSocket" not in probe:
+                period = probe.get("periodSeconds", 10)
+                last_answer = min(probe.get("timeoutSeconds", 1), period)
+                longest = max(longest, period * probe.get("failureThreshold", 3) + last_answer + 1)
+    return min(longest, MAX_PROBE_SECONDS)
+
+
+def is_expected_to_run(pod: Object) -> bool:
+    """Whether a pod has neither ended nor been deleted. One that should never end counts even if it has failed."""
+    phase = (pod.get("status") or {}).get("phase")
+    is_permanent = not owner_of(pod) and pod["spec"].get("restartPolicy", "Always") == "Always"
+    return not is_deleting(pod) and (is_permanent or phase not in ("Succeeded", "Failed"))
+
+
+def owner_of(obj: Object) -> Object:
+    """Return the reference to an object's controller, which is empty if it has none."""
+    return next((owner for owner in obj["metadata"].get("ownerReferences") or () if owner.get("controller")), {})
+
+
+def _workload_of(pod: Object, known: Mapping[str, Object]) -> tuple[ObjectName, str]:
+    owner = owner_of(pod)
+    if not owner:
+        return ObjectName.of("Pod", pod), uid_of(pod)
+    if owner["uid"] in known and (parent := owner_of(known[owner["uid"]])).get("uid") in known:
+        owner = parent
+    return ObjectName(owner["kind"], key_of(pod).namespace, owner["name"]), owner["uid"]

@@ -1,0 +1,56 @@
+from moorings_core.component_helpers.node_removal import ZONE, Placement
+from moorings_core.ports.losses import Waiver
+from moorings_testing import claim, node, pod, volume
+
+OWNER = {"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "orders", "uid": "1"}}
+NODES = [node("a1", labels={ZONE: "a"}), node("b1", labels={ZONE: "b", "gpu": "yes"}), node("b2", labels={ZONE: "b"})]
+ORDERS = pod("orders-0", node="b1", owner=OWNER, volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}])
+TRAINER = pod("trainer", node="b1", owner=OWNER, nodeSelector={"gpu": "yes"})
+
+
+def disk(key, value):
+    terms = [{"matchExpressions": [{"key": key, "operator": "In", "values": [value]}]}]
+    return volume(claim=claim("data"), nodeAffinity={"required": {"nodeSelectorTerms": terms}})
+
+
+def summary(losses):
+    return [(loss.waiver, *map(str, loss.objects)) for loss in losses]
+
+
+def test_a_zone_is_lost_only_with_its_last_node():
+    placement = Placement(NODES, [ORDERS], [disk(ZONE, "b")])
+    assert not placement.losses(["b1"])
+    assert summary(placement.losses(["b1"], ["b2"])) == [
+        (Waiver.ALLOW_STRANDING, "default/data (b1 in zone b)"),
+        (Waiver.ALLOW_STRANDING, "default/orders-0"),
+    ]
+    placement.expect("a2", {}, zone="a")
+    assert placement.losses(["b1", "b2"])
+    placement.expect("b3", {}, zone="b")
+    assert not placement.losses(["b1", "b2"])
+
+
+def test_a_node_that_is_down_cordoned_or_tainted_takes_nothing():
+    for trouble in ({"ready": False}, {"unschedulable": True}, {"taints": [{"key": "reserved", "effect": "NoSchedule"}]}):
+        placement = Placement([NODES[1], node("b2", labels={ZONE: "b"}, **trouble)], [ORDERS], [disk(ZONE, "b")])
+        assert (Waiver.ALLOW_STRANDING, "default/orders-0") in summary(placement.losses(["b1"]))
+
+
+def test_each_kind_of_loss_has_its_own_flag():
+    cache = pod("cache", node="b1", owner=OWNER, volumes=[{"name": "tmp", "emptyDir": {}}])
+    harmless = [pod("done", node="b1", phase="Succeeded"), pod("daemon", node="b1", owner=OWNER | {"kind": "DaemonSet"})]
+    placement = Placement(NODES, [TRAINER, pod("lone", node="b1"), cache, *harmless], [disk("topology/node", "b1")])
+    assert summary(placement.losses(["b1"])) == [
+        (Waiver.ALLOW_DATA_LOSS, "default/data (on b1)"),
+        (Waiver.ALLOW_STRANDING, "default/trainer"),
+        (Waiver.ALLOW_UNOWNED_PODS, "default/lone"),
+        (None, "default/cache"),
+    ]
+
+
+def test_a_removed_label_keeps_pods_running_and_a_taint_evicts_them():
+    placement = Placement(NODES, [TRAINER], ())
+    assert not placement.relabelling_losses("b1", {"other": "x"})
+    assert summary(placement.relabelling_losses("b1", {"gpu": None})) == [(None, "default/trainer")]
+    losses = placement.relabelling_losses("b1", {}, [{"key": "reserved", "effect": "NoExecute"}])
+    assert (Waiver.ALLOW_STRANDING, "default/trainer") in summary(losses)
