@@ -230,6 +230,10 @@ MAX_LAB_MANIFESTS = 32
 
 MAX_EVENTS = 20_000
 """Events that a cluster keeps; beyond them the oldest are deleted before their hour is over."""
+MAX_HEALTH_READINGS = 50_000
+"""Workloads, Services and claims whose health a BackendSwap stores, in 15 bytes each"""
+MAX_LOSS_OBJECTS = 1000
+"""Objects that a BackendSwap names for each loss; it counts the others"""
 MAX_SWAP_CHOICE_BYTES = 32 * 1024
 """Parameters and settings of a BackendSwap as JSON: two swaps with two choices each have to fit into annotations"""
 MAX_EGRESS_ADDRESSES = 256

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Iterable, Mapping
 from enum import StrEnum
-from typing import Any, TypedDict
+from typing import Any, TypedDict, cast
 
 from moorings_core.config.parameters import SHARED
 from moorings_core.config.storage_choice import OF_CLASS
@@ -94,6 +94,7 @@ class Status(TypedDict, total=False):
     message: str
     waitingFor: str
     notes: list[str]
+    losses: list[Object]
     nodes: str
     nodeStates: dict[str, str]
     state: Object
@@ -118,11 +119,23 @@ def section_of(spec: Spec) -> Section:
     return Section(spec["port"], spec.get("name", ""))
 
 
+def last_effective(swaps: Iterable[Object]) -> dict[Section, Object]:
+    """Return each section's last swap that has changed it, or may still do so."""
+    effective = [swap for swap in swaps if not swap["spec"].get("dryRun") and phase_of(swap) not in (Phase.REFUSED, Phase.ROLLED_BACK)]
+    effective.sort(key=lambda swap: status_of(swap).get("position", float("inf")))
+    return {section_of(swap["spec"]): swap for swap in effective}
+
+
 def waivers_of(spec: Spec) -> frozenset[Waiver]:
     """Return the guards that a swap's options switch off."""
     options: Mapping[str, object] = spec.get("options", {})
     forced = FORCED.get(spec["port"], ()) if options.get("force") else ()
     return frozenset(waiver for waiver in Waiver if options.get(waiver) or waiver in forced)
+
+
+def waiver_options(waivers: Collection[Waiver]) -> Options:
+    """Return the options that switch these guards off, as far as swaps have them."""
+    return cast("Options", {waiver.value: True for waiver in waivers if waiver in Options.__annotations__})
 
 
 def target_of(spec: Spec, source: Choice) -> Choice:

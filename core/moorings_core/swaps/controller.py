@@ -27,12 +27,14 @@ from .choice import PATHS
 from .directives import annotation, directive_of
 from .file_edits import FileEdits
 from .phases import SwapLeader
-from .record import SwapRecord
+from .record import SwapRecord, time_in
 from .steps import ServerSteps, Steps
 
 FINALIZER = "moorings.dev/backend-swap"
 HISTORY = 50
 """Swaps with generated names that are kept after their end. Others stay: a tool that applies them would start them again."""
+DRY_RUN_SECONDS = 60.0
+"""A command deletes its dry run when it has read it. That of a killed command goes after this time"""
 
 
 class SwapController:
@@ -43,6 +45,7 @@ class SwapController:
         self._steps = steps
         self._events = events
         self._cancellations: dict[str, asyncio.Event] = {}
+        self._has_dry_runs = False
 
     async def run(self) -> None:
         """Serve until cancelled."""
@@ -65,7 +68,9 @@ class SwapController:
                 except (Conflict, NotFound):
                     await asyncio.sleep(0.1)  # a user has changed a swap since the list
                     continue
-                await changed.wait()
+                with suppress(TimeoutError):
+                    async with asyncio.timeout(DRY_RUN_SECONDS if self._has_dry_runs else None):
+                        await changed.wait()
         finally:
             following.cancel()
             await leaders.keep({})
@@ -120,8 +125,12 @@ class SwapController:
                 keys = [key for key in await read_passwords(self._client) if key.startswith(prefix)]
                 await stored_file.remove_passwords(self._client, keys)
                 await self._set_finalizers(swap, _other_finalizers(swap))
-        history = [swap for swap in ended if swap["metadata"].get("generateName") and not _is_deleted(swap)]
-        for swap in sorted(history, key=lambda swap: status_of(swap).get("completionTime", ""))[:-HISTORY]:
+        generated = sorted((swap for swap in ended if swap["metadata"].get("generateName") and not _is_deleted(swap)), key=_completion)
+        history = [swap for swap in generated if not swap["spec"].get("dryRun")]
+        dry_runs = [swap for swap in generated if swap["spec"].get("dryRun")]
+        abandoned = [swap for swap in dry_runs if _completion(swap) < time_in(-DRY_RUN_SECONDS)]
+        self._has_dry_runs = bool(dry_runs)
+        for swap in (*history[:-HISTORY], *abandoned):
             await self._client.delete(BACKEND_SWAPS, swap["metadata"]["name"], uid=_uid(swap))
 
     async def _set_finalizers(self, swap: Object, finalizers: list[str]) -> Object:
@@ -137,6 +146,10 @@ def _order(swap: Object) -> tuple[float, str, int]:
     """Creation times have whole seconds, so the version decides between swaps that have no position yet."""
     metadata = swap["metadata"]
     return status_of(swap).get("position", float("inf")), metadata["creationTimestamp"], int(metadata["resourceVersion"])
+
+
+def _completion(swap: Object) -> str:
+    return status_of(swap).get("completionTime", "")
 
 
 def _other_finalizers(swap: Object) -> list[str]:

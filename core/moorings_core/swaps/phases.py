@@ -13,15 +13,17 @@ from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CONFIG_MAPS, NODES
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
+from moorings_core.limits import MAX_LOSS_OBJECTS
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound, first_cause, reason_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.supervise import in_own_task
 
-from . import passwords, stored_file
-from .backend_swap import CANCELLED, STEP_FAILED, TIMED_OUT, Phase, Status, section_of, target_of
+from . import health, passwords, stored_file
+from .backend_swap import CANCELLED, STEP_FAILED, TIMED_OUT, Phase, Status, SwapFailed, section_of, target_of
 from .choice import Choice
 from .directives import annotation
+from .forecast import forecast
 from .record import SwapRecord, time_in
 from .run import MAX_NOTES, SwapRun
 from .steps import ServerSteps, Steps
@@ -32,6 +34,8 @@ CLEANUP_SECONDS = 120.0
 """The least time for retiring or rolling back: a node that has just died counts as Ready for most of a minute"""
 RETRY_SECONDS = 0.2
 MAX_MESSAGE = 4000
+DATA_PORTS = ("storage", "store")
+"""These stop if workloads are unhealthy. To copy all data back would pause them again, perhaps for a fault of their own"""
 Step = Callable[[SwapRun], Coroutine[None, None, None]]
 
 
@@ -66,13 +70,33 @@ class SwapLeader:
         steps = self._steps
         record = self._record
         return {
-            Phase.CHECKING: Transition(steps.check, Phase.COMPLETED if record.spec.get("dryRun") else Phase.PREPARING, Phase.REFUSED),
+            Phase.CHECKING: Transition(self._check, Phase.COMPLETED if record.spec.get("dryRun") else Phase.PREPARING, Phase.REFUSED),
             Phase.PREPARING: Transition(steps.prepare, Phase.SWITCHING, Phase.ROLLING_BACK),
             Phase.SWITCHING: Transition(steps.switch, Phase.VERIFYING, Phase.ROLLING_BACK),
-            Phase.VERIFYING: Transition(steps.verify, Phase.RETIRING, Phase.ROLLING_BACK),
-            Phase.RETIRING: Transition(steps.retire, Phase.COMPLETED, Phase.FAILED),
+            Phase.VERIFYING: Transition(self._verify, Phase.RETIRING, Phase.ROLLING_BACK),
+            Phase.RETIRING: Transition(self._retire, Phase.COMPLETED, Phase.FAILED),
             Phase.ROLLING_BACK: Transition(steps.roll_back, Phase.ROLLED_BACK, Phase.FAILED),
         }[phase]
+
+    async def _check(self, run: SwapRun) -> None:
+        expected = await forecast(self._client, run.spec, run.source, run.target)
+        await self._record.write({"losses": [loss.to_json(MAX_LOSS_OBJECTS) for loss in expected.losses]})
+        if expected.notes:
+            await run.note(*expected.notes)
+        if obstacles := [*expected.refusals, *(loss.refusal for loss in expected.losses if not loss.is_allowed(run.waivers))]:
+            raise SwapFailed("\n".join(obstacles))
+        await self._steps.check(run)
+        await health.record_health(run, expected.losses)
+
+    async def _verify(self, run: SwapRun) -> None:
+        await self._steps.verify(run)
+        if self._section.port not in DATA_PORTS:
+            await health.await_probes(run)
+            await health.confirm_health(run, f"the switch to {run.target.backend}")
+
+    async def _retire(self, run: SwapRun) -> None:
+        await self._steps.retire(run)
+        await health.confirm_health(run, "the swap")
 
     async def lead(self) -> None:
         """Return when the swap has ended. Raises ApiError if its status can't be written."""
@@ -167,10 +191,13 @@ class SwapLeader:
             with suppress(NotFound):
                 await stored_file.annotate(self._client, {annotation(self._section.port): None})
             changes = changes | {"completionTime": time_in(0)}
+            if health.BASELINE in (state := self._record.status.get("state", {})):
+                changes["state"] = {name: value for name, value in state.items() if name != health.BASELINE}
         await self._record.write(changes | {"phase": phase.value, "waitingFor": ""})
         message = self._record.status.get("message", "")
         log.info("swap", name=self._record.name, phase=phase.value, problem=message)
-        self._events.event(self._record.object, "Warning" if message else "Normal", phase.value, message or f"Swap of {self._section}")
+        if not self._record.spec.get("dryRun"):
+            self._events.event(self._record.object, "Warning" if message else "Normal", phase.value, message or f"Swap of {self._section}")
 
 
 async def _outcome(step: Step, run: SwapRun) -> Failure | None:

@@ -12,7 +12,7 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.resources import BACKEND_SWAPS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, uid_of
 
 from . import passwords, stored_file
 from .backend_swap import TIMED_OUT, Phase, Spec, Status, phase_of, section_of, status_of
@@ -20,6 +20,7 @@ from .choice import Choice
 
 SILENCE_SECONDS = 120.0
 """How long a client waits for an API server that does not answer, or for a controller to take up the swap"""
+DELETION_SECONDS = 5.0
 OUTCOMES = {Phase.REFUSED: "; nothing was changed", Phase.ROLLED_BACK: "; the swap was rolled back"}
 
 
@@ -42,7 +43,7 @@ async def create_swap(client: Client, spec: Spec) -> Object:
         raise SwapRefused("the server has no BackendSwaps: upgrade it, or use the `moorings` command of its release") from None
     queue = [swap for swap in swaps if section_of(swap["spec"]) == section_of(spec) and not phase_of(swap).is_final]
     last = max(queue, key=lambda swap: status_of(swap).get("position", float("inf")), default=None)
-    if last is not None and last["spec"] == spec and "deletionTimestamp" not in last["metadata"]:
+    if last is not None and last["spec"] == spec and not spec.get("dryRun") and "deletionTimestamp" not in last["metadata"]:
         return last
     name = f"{spec['port']}-{secrets.token_hex(4)}"
     keys = passwords.keyed(name, "target", own_passwords)
@@ -101,6 +102,15 @@ async def watch_swap(
 async def run_swap(client: Client, spec: Spec, progress: Callable[[Status], None] = lambda status: None) -> Status:
     """Create a swap and watch it to its end. Raises SwapRefused, SwapTimeout, ApiError."""
     return await watch_swap(client, await create_swap(client, spec), progress)
+
+
+async def delete_dry_run(client: Client, swap: Object) -> None:
+    """Delete a dry run, and wait until the controller has removed its passwords. What this leaves, the controller deletes later."""
+    with suppress(ApiError, OSError, TimeoutError):
+        async with asyncio.timeout(DELETION_SECONDS):
+            await client.delete(BACKEND_SWAPS, name_of(swap), uid=uid_of(swap))
+            while await client.get(BACKEND_SWAPS, name_of(swap)):
+                await asyncio.sleep(0.02)
 
 
 def _successful(swap: Object) -> Status:

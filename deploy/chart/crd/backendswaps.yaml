@@ -39,8 +39,8 @@ spec:
                 properties:
                   drainSeconds: {type: number, minimum: 0, maximum: 31536000, description: 'Cloud, gateway, DNS: how long the old addresses or
                       ports still serve. External network: the limit for draining one node.'}
-                  force: {type: boolean, description: 'Network, services, DNS: skip the probes. Storage, external network: also stop pods that
-                      have no controller.'}
+                  force: {type: boolean, description: 'Network, services, DNS: all of the port''s skip and allow options. Storage: the same as
+                      allowUnownedPods.'}
                   keepSeconds: {type: integer, format: int64, minimum: 0, maximum: 4294967296, description: 'Storage: how long the old volumes
                       are kept.'}
                   readAll: {type: boolean, description: 'Storage: default true. False trusts changed block tracking.'}
@@ -87,6 +87,10 @@ spec:
               notes:
                 type: array
                 items: {type: string}
+              losses:
+                type: array
+                items: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                description: What the swap takes away, and from which objects.
               nodeStates:
                 type: object
                 additionalProperties: {type: string}
@@ -98,6 +102,7 @@ spec:
     - {name: From, jsonPath: .status.source.backend, type: string}
     - {name: To, jsonPath: .status.target.backend, type: string}
     - {name: Phase, jsonPath: .status.phase, type: string}
+    - {name: Dry-Run, jsonPath: .spec.dryRun, type: boolean}
     - {name: Nodes, jsonPath: .status.nodes, type: string}
     - {name: Age, jsonPath: .metadata.creationTimestamp, type: date}
     - {name: Waiting, jsonPath: .status.waitingFor, type: string, priority: 1}

@@ -14,9 +14,12 @@ rules:
 - {apiGroups: [""], resources: [events], verbs: [create, patch]}
 - {apiGroups: [networking.k8s.io], resources: [servicecidrs], resourceNames: [kubernetes], verbs: [get]}
 - {apiGroups: [apps], resources: [daemonsets], resourceNames: [moorings-cni, moorings-proxy], verbs: [get]}
-{{- if .Values.proxy.enabled }}
+# What a swap takes away, and whether the workloads stay healthy.
+- {apiGroups: [""], resources: [namespaces, services, persistentvolumeclaims, replicationcontrollers], verbs: [list]}
+- {apiGroups: [apps], resources: [deployments, replicasets, statefulsets, daemonsets], verbs: [list]}
 - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list]}
-{{- end }}
+- {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [list]}
+- {apiGroups: [policy.networking.k8s.io], resources: [clusternetworkpolicies], verbs: [list]}
 {{- if include "moorings.migrates" . }}
 - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
 {{- end }}

@@ -203,8 +203,10 @@ async def test_history_is_bounded_but_swaps_that_users_named_stay(world, monkeyp
     await world.client.create(
         BACKEND_SWAPS, {"apiVersion": "moorings.dev/v1alpha1", "kind": "BackendSwap", "metadata": {"name": "mine"}, "spec": ROUTED}
     )
-    await run_swap(world.client, {"port": "dns", "dryRun": True})
-    last = await create_swap(world.client, {"port": "services", "dryRun": True})
+    await run_swap(world.client, {"port": "dns"})
+    last = await create_swap(world.client, {"port": "services"})
+    monkeypatch.setattr(controller, "DRY_RUN_SECONDS", 0.1)
+    await create_swap(world.client, {"port": "gateway", "dryRun": True})  # as a killed command leaves it
 
     async def is_pruned():
         return {swap["metadata"]["name"] for swap in (await world.client.list(BACKEND_SWAPS)).items} == {"mine", last["metadata"]["name"]}

@@ -8,6 +8,7 @@ import pytest
 from moorings_core import patience
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.ports.errors import ApiError, NotFound
+from moorings_core.ports.losses import Loss
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.network import pod_probes
 from moorings_core.swaps.network.dispatch import AnyNetworkSteps
@@ -177,7 +178,7 @@ async def test_a_step_whose_probe_could_not_be_read_is_repeated_and_can_still_wa
 
 async def test_the_cluster_is_split_only_by_force(world):
     world.broken_paths.append(("n2", "n1"))
-    with pytest.raises(SwapRefused, match=r"both networks: n2 -> n1 .*--force"):
+    with pytest.raises(SwapRefused, match=r"both networks: n2 -> n1 .*--allow-partition"):
         await swap(world)
     with pytest.raises(SwapRefused, match="over external: n2 -> n1"):
         await swap(world, options={"force": True})
@@ -185,4 +186,5 @@ async def test_the_cluster_is_split_only_by_force(world):
 
 async def test_a_dry_run_names_the_pods_that_lose_scratch_data(world):
     await add_workload(world, "n1")
-    assert any("emptyDir" in note and "default/web" in note for note in (await swap(world, dryRun=True))["notes"])
+    (loss,) = (await swap(world, dryRun=True))["losses"]
+    assert str(Loss.from_json(loss)) == "the emptyDir volumes of default/web"

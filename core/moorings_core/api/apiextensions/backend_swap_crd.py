@@ -23,6 +23,7 @@ def objects() -> Iterator[tuple[Resource, Object]]:
         column("From", ".status.source.backend"),
         column("To", ".status.target.backend"),
         column("Phase", ".status.phase"),
+        column("Dry-Run", ".spec.dryRun", "boolean"),
         column("Nodes", ".status.nodes"),
         column("Age", ".metadata.creationTimestamp", "date"),
         column("Waiting", ".status.waitingFor") | {"priority": 1},
@@ -40,9 +41,7 @@ def _spec() -> Object:
             SECONDS,
             "Cloud, gateway, DNS: how long the old addresses or ports still serve. External network: the limit for draining one node.",
         ),
-        "force": about(
-            BOOLEAN, "Network, services, DNS: skip the probes. Storage, external network: also stop pods that have no controller."
-        ),
+        "force": about(BOOLEAN, "Network, services, DNS: all of the port's skip and allow options. Storage: the same as allowUnownedPods."),
         "keepSeconds": about(INTEGER | {"minimum": 0, "maximum": 1 << 32}, "Storage: how long the old volumes are kept."),
         "readAll": about(BOOLEAN, "Storage: default true. False trusts changed block tracking."),
         "remove": about(BOOLEAN, "Storage: the class is removed."),
@@ -84,6 +83,7 @@ def _status() -> Object:
             "source": choice,
             "target": choice,
             "notes": {"type": "array", "items": TEXT},
+            "losses": about({"type": "array", "items": TREE}, "What the swap takes away, and from which objects."),
             "nodeStates": {"type": "object", "additionalProperties": TEXT},
             "state": about(TREE, "State that the controller needs to resume after a restart."),
         }

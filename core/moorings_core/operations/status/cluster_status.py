@@ -19,6 +19,7 @@ from moorings_core.swaps.store.steps import IN_USE
 from . import cluster_findings as findings
 from .backup_findings import volume_backups
 from .cluster_findings import SERVER_LOG, Finding
+from .swap_findings import failed_swaps
 from .volume_findings import stranded_volumes
 
 CERTIFICATES, BACKUP = "moorings_certificate_expiration_timestamp_seconds", "moorings_backup_last_success_timestamp_seconds"
@@ -50,6 +51,7 @@ async def _read(client: HttpClient, server: str, now: datetime, *, is_lab: bool)
         *findings.store(store.get("backend", config.server.store.backend), readiness, server),
         *findings.nodes((await client.list(NODES, labels=REAL_NODES)).items),
         *findings.certificates(ends, (await client.list(EVENTS, fields="reason=CertificateExpiring")).items, server, now),
+        *await failed_swaps(client),
         *await stranded_volumes(client),
         *await volume_backups(client, now),
         *findings.ca_rotation(config_map),

@@ -59,7 +59,7 @@ async def probe_upstreams(servers: Collection[Upstream]) -> None:
         for task in probes:
             task.cancel()
     names = ", ".join(f"{address} port {port}" for address, port in servers)
-    raise SwapFailed(f"no upstream DNS server answers ({names}); correct the setting, or force the swap")
+    raise SwapFailed(f"no upstream DNS server answers ({names}); correct the setting, or use --skip-probes")
 
 
 async def probe_server(server: Upstream, config: ServicesConfig) -> None:

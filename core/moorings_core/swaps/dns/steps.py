@@ -6,6 +6,7 @@ import asyncio
 
 from moorings_core.ports import dns
 from moorings_core.ports.backend import EXTERNAL_NAMES
+from moorings_core.ports.losses import Waiver
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.directives import Stage
@@ -43,7 +44,7 @@ class DnsSteps(Steps):
         if _is_external(run.target):
             await run.waiting_for("a ready endpoint of the external DNS")
             await KubeDns(run.client).select_pods()
-        await self.on_nodes(run, Stage.PREPARE, {"probe": _is_external(run.source) and not run.options.get("force")})
+        await self.on_nodes(run, Stage.PREPARE, {"probe": _is_external(run.source) and Waiver.SKIP_PROBES not in run.waivers})
 
     async def switch(self, run: SwapRun) -> None:
         """Send new queries to the target."""
@@ -67,7 +68,7 @@ class DnsSteps(Steps):
     async def _probe(self, run: SwapRun, stage: Stage) -> None:
         servers = await KubeDns(run.client).pod_servers() if _is_external(run.target) else []
         addresses = sorted((server.address, server.port) for server in servers)[:MAX_PROBED]
-        await self.on_nodes(run, stage, {"probe": not run.options.get("force"), "servers": addresses})
+        await self.on_nodes(run, stage, {"probe": Waiver.SKIP_PROBES not in run.waivers, "servers": addresses})
 
     async def _activate(self, run: SwapRun, stage: Stage, choice: Choice) -> None:
         """The nodes' servers are never ready under the policy Cluster, where one agent's restart would cost queries of all nodes."""
@@ -97,13 +98,13 @@ class DnsSteps(Steps):
 async def _check_external(run: SwapRun) -> None:
     if _is_handover(run) and (pods := await blocked_pods(run.client, await KubeDns(run.client).pod_servers())):
         problem = f"NetworkPolicies keep {some(pods)} from reaching the external DNS"
-        if not run.options.get("force"):
-            raise SwapFailed(f"{problem}: allow egress to its pods as docs/guides/services.md shows, or force the swap")
+        if Waiver.ALLOW_DNS_LOSS not in run.waivers:
+            raise SwapFailed(f"{problem}: allow egress to its pods as docs/guides/services.md shows, or use --allow-dns-loss")
         await run.note(problem)
     if _is_handover(run) and (policies := await policies_by_name(run.client)):
         problem = f"the domainNames of ClusterNetworkPolicy {some(policies)} admit nothing with an external DNS"
-        if not run.options.get("force"):
-            raise SwapFailed(f"{problem}: replace them by networks, or force the swap")
+        if Waiver.ALLOW_DNS_LOSS not in run.waivers:
+            raise SwapFailed(f"{problem}: replace them by networks, or use --allow-dns-loss")
         await run.note(problem)
     # resolvConf stays in effect, for pods with dnsPolicy Default.
     if ignored := [f"services.dns.{name}" for name, value in run.target.settings.items() if value and name != "resolvConf"]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from moorings_core.ports.backend import EXTERNAL_NAMES
+from moorings_core.ports.losses import Waiver
 from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import Steps
@@ -18,7 +19,7 @@ class ChainSteps(NetworkSteps):
     async def verify(self, run: SwapRun) -> None:
         """Start pods with the new chain."""
         await super().verify(run)
-        if not run.options.get("force"):
+        if Waiver.SKIP_PROBES not in run.waivers:
             await probe_ring(run, "the chained plugins")
         await run.note("running pods keep the plugins that they were started with")
 

@@ -28,14 +28,9 @@ async def unmanaged_pods(run: SwapRun) -> list[str]:
     ]
 
 
-async def pods_with_scratch_data(run: SwapRun) -> list[str]:
-    """Return the pods that lose an emptyDir by their eviction."""
-    pods = [
-        pod
-        async for pod in pages_of(run.client, PODS)
-        if _is_wired(pod) and _has_controller(pod) and any("emptyDir" in volume for volume in pod["spec"].get("volumes") or ())
-    ]
-    return [drain.pod_name(pod) for pod in drain.plan("", pods, ()).movable]
+def seconds_of(run: SwapRun) -> float:
+    """Return how long pods may take to leave a node, and then to be Ready elsewhere."""
+    return run.options.get("drainSeconds") or DRAIN_SECONDS
 
 
 async def empty(run: SwapRun, name: str) -> str:
@@ -46,7 +41,7 @@ async def empty(run: SwapRun, name: str) -> str:
             await _set_cordon(run, node, run.uid)
     except NotFound:
         return ""
-    seconds = run.options.get("drainSeconds") or DRAIN_SECONDS
+    seconds = seconds_of(run)
     await run.extend(seconds + run.timeout)
     await run.waiting_for(f"pods to leave {name}")
     pods = [pod async for pod in pages_of(run.client, PODS, fields=f"spec.nodeName={name}") if _is_wired(pod) and _has_controller(pod)]

@@ -11,9 +11,11 @@ from typing import TypeVar
 from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.errors import NotFound
+from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Object
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.directives import MAX_ERROR, Report, Stage, report_of, runs_port
+from moorings_core.swaps.health import confirm_health
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import Steps
@@ -26,7 +28,7 @@ T = TypeVar("T")
 RING_NODES = 8
 SPLIT_ADVICE = (
     "Have the other plugin take addresses from each node's spec.podCIDRs, "
-    "or use --force to accept that moved and unmoved pods can't reach each other during the swap"
+    "or use --allow-partition to accept that moved and unmoved pods can't reach each other during the swap"
 )
 
 
@@ -41,13 +43,11 @@ class HandoverSteps(Steps):
         """Refuse nodes that can't follow, and pods that can't be evicted."""
         if others := [key.name for key, node in run.nodes.items.items() if is_ready(node) and not runs_port(node, "network")]:
             await run.note(f"not moved, because no agent of moorings runs there: {some(others)}")
-        if not run.options.get("force") and (pods := await handover_drain.unmanaged_pods(run)):
-            raise SwapFailed(f"no controller would replace {some(pods)}: delete these pods, or use --force to restart them in place")
+        if Waiver.ALLOW_UNOWNED_PODS not in run.waivers and (pods := await handover_drain.unmanaged_pods(run)):
+            raise SwapFailed(f"no controller would replace {some(pods)}: delete these pods, or use --allow-unowned-pods to restart them")
         if not _is_rescue(run):
             await self.on_nodes(run, Stage.CHECK)
         await run.note("nodes are drained one at a time, and every pod on the pod network restarts")
-        if pods := await handover_drain.pods_with_scratch_data(run):
-            await run.note(f"the drain deletes the emptyDir volumes of {some(pods)}")
         if run.target.backend in EXTERNAL_NAMES:
             await run.note("NetworkPolicies, host ports, masquerading and the metadata block become the job of the other plugin")
 
@@ -115,6 +115,9 @@ class HandoverSteps(Steps):
             await asyncio.sleep(1)
         partner = await _despite_deleted_nodes(partial(_probe_moved_node, run, name))
         await handover_drain.uncordon(run, name)
+        # Across a partition, pods may not be Ready before all have moved. The verification still waits for them.
+        if Waiver.ALLOW_PARTITION not in run.waivers:
+            await confirm_health(run, f"the drain of {name}", handover_drain.seconds_of(run))
         await run.note(f"{name} uses {run.target.backend}; a new pod there reached one on {partner}")
 
     async def _move_back(self, run: SwapRun, name: str) -> None:
@@ -151,7 +154,7 @@ async def _probe_moved_node(run: SwapRun, name: str) -> str:
     partner = max((other for other in ready if other < name), default=name)
     await probe(run, {name: partner}, run.target.backend)
     unmoved = [other for other in ready if other > name]
-    if partner == name and unmoved and not run.options.get("force"):
+    if partner == name and unmoved and Waiver.ALLOW_PARTITION not in run.waivers:
         await probe(run, {unmoved[0]: name}, "both networks", SPLIT_ADVICE)
     return partner
 

@@ -13,6 +13,7 @@ from typing import Any
 
 from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.pod_network.announcements import view_of
+from moorings_core.ports.losses import Waiver
 from moorings_core.ports.network import ERROR
 from moorings_core.ports.objects import Object
 from moorings_core.swaps.backend_swap import SwapFailed
@@ -44,17 +45,17 @@ class NetworkSteps(Steps):
         earlier = [name for name, node in ready.items() if has_agent(node) and not follows_directives(node)]
         if foreign and earlier and run.source != run.target:
             raise SwapFailed(f"upgrade the agents of {some(earlier)} first: they would wait for {some(foreign)}, where no agent runs")
-        await self.on_nodes(run, Stage.CHECK, {UNPROBED: bool(run.options.get("force"))})
+        await self.on_nodes(run, Stage.CHECK, {UNPROBED: Waiver.SKIP_PROBES in run.waivers})
 
     async def prepare(self, run: SwapRun) -> None:
         """Have nodes accept the target, and try it with probes alone."""
-        await self.on_nodes(run, Stage.PREPARE, {UNPROBED: bool(run.options.get("force"))})
-        if not run.options.get("force"):
+        await self.on_nodes(run, Stage.PREPARE, {UNPROBED: Waiver.SKIP_PROBES in run.waivers})
+        if Waiver.SKIP_PROBES not in run.waivers:
             await self._probe(run, Stage.PREPARE)
 
     async def verify(self, run: SwapRun) -> None:
         """Probe by the routes that pods use now."""
-        if run.options.get("force"):
+        if Waiver.SKIP_PROBES in run.waivers:
             await run.note("not verified by traffic: the swap was forced")
             return
         results = await self._probe(run, Stage.VERIFY)
@@ -91,7 +92,7 @@ class NetworkSteps(Steps):
         while True:
             reports = await super().on_nodes(run, stage, detail)
             awaited = [key.name for key, node in run.nodes.items.items() if key.name not in reports and _may_return(node)]
-            if not awaited or stage in (Stage.CHECK, Stage.RETIRE, Stage.DISCARD) or run.options.get("force"):
+            if not awaited or stage in (Stage.CHECK, Stage.RETIRE, Stage.DISCARD) or Waiver.SKIP_PROBES in run.waivers:
                 return reports
             await run.waiting_for(f"{some(awaited)} to be Ready again")
             while all((node := run.nodes.get(name)) and _may_return(node) for name in awaited):

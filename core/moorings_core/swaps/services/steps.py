@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from moorings_core.ports.backend import EXTERNAL_NAMES
+from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Object
 from moorings_core.ports.proxy import BACKEND, ERROR
 from moorings_core.swaps.backend_swap import SwapFailed
@@ -25,14 +26,14 @@ class ServicesSteps(Steps):
 
     async def verify(self, run: SwapRun) -> None:
         """Have each node connect to a Service through the new proxy."""
-        if run.options.get("force"):
+        if Waiver.SKIP_PROBES in run.waivers:
             await run.note("the new proxy was not probed, because the swap is forced")
             return
         reports = await self.on_nodes(run, Stage.VERIFY, {"addresses": await create_probe(run)})
         if unrouted := [name for name, report in reports.items() if report.detail.get("probed") == []]:
             problem = f"the new proxy can't be probed on {some(unrouted)}: no route to the Service range"
             if run.target.backend in EXTERNAL_NAMES:
-                raise SwapFailed(f"{problem}; add one, or force the swap")
+                raise SwapFailed(f"{problem}; add one, or use --skip-probes")
             await run.note(problem)
         if earlier := [name for name, report in reports.items() if "probed" not in report.detail]:
             await run.note(f"not probed, because the agent is of an earlier release: {some(earlier)}")

@@ -1,0 +1,139 @@
+"""What a swap would take away, from the capabilities that its two backends declare. Only reads, in a server or in a command."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Sequence
+
+from moorings_core.client import resources
+from moorings_core.client.cloud_view import ingress_of
+from moorings_core.client.paging import all_of
+from moorings_core.component_helpers import egress_addresses
+from moorings_core.component_helpers.node_removal import scratch_losses
+from moorings_core.config.parameters import capabilities, declaration, is_routed_outside
+from moorings_core.ports.backend import EXTERNAL_NAMES
+from moorings_core.ports.client import Client
+from moorings_core.ports.gateway import CONTROLLER
+from moorings_core.ports.losses import Forecast, Loss, LossKind, ObjectName, Waiver
+from moorings_core.ports.objects import Object, Resource, name_of
+from moorings_core.ports.parameters import Capability
+from moorings_core.ports.simulation import REAL_NODES
+
+from .backend_swap import Spec
+from .choice import Choice, config_of
+from .directives import runs_port
+from .stored_file import read_file
+
+GATEWAY_GROUP = "gateway.networking.k8s.io"
+GATEWAYS = Resource(GATEWAY_GROUP, "v1", "gateways", "Gateway", True)
+GATEWAY_CLASSES = Resource(GATEWAY_GROUP, "v1", "gatewayclasses", "GatewayClass", False)
+DNS_ENTRIES = ("hosts", "stubDomains", "rewrites")
+
+
+async def forecast(client: Client, spec: Spec, source: Choice, target: Choice) -> Forecast:
+    """Return the losses of a swap, and the refusals that need no node to find. Raises ApiError, BrokenBackend."""
+    port = spec["port"]
+    if port == "storage":
+        from .storage.forecast import forecast as storage_forecast  # it imports the volume controllers
+
+        return await storage_forecast(client, spec, source, target)
+    if source == target or port not in LOSSES:
+        return Forecast()
+    return Forecast([loss async for loss in LOSSES[port](client, source, target) if loss.objects])
+
+
+def drains_nodes(port: str, source: Choice, target: Choice) -> bool:
+    """Whether a swap hands the pods to another CNI plugin, or takes them from one."""
+    return port == "network" and (source.backend in EXTERNAL_NAMES) != (target.backend in EXTERNAL_NAMES)
+
+
+class _Gap:
+    """The capabilities that a source declares and its target does not. A target that declares none may have them all the same."""
+
+    def __init__(self, port: str, source: Choice, target: Choice) -> None:
+        offered = capabilities(port, target.backend, target.parameters)
+        self.present = capabilities(port, source.backend, source.parameters)
+        self.missing = (self.present or frozenset()) - (offered or frozenset())
+        self.has_nothing = offered == frozenset()
+        self.doubt = f"unless {target.backend} provides this, which it does not declare" if offered is None else ""
+
+
+async def _of_network(client: Client, source: Choice, target: Choice) -> AsyncIterator[Loss]:
+    gap = _Gap("network", source, target)
+    if Capability.ENCRYPTION in gap.missing:
+        yield Loss(LossKind.ENCRYPTION, "the encryption of pod traffic between", await _nodes(client), gap.doubt)
+    declared = declaration("network", target.backend)
+    if Capability.NETWORK_POLICIES in gap.missing and not (declared and declared.filters_pods):
+        kinds = (resources.NETWORK_POLICIES, *resources.CLUSTER_NETWORK_POLICIES)
+        policies = {ObjectName.of(resource.kind, policy) for resource in kinds for policy in await all_of(client, resource)}
+        yield Loss(LossKind.POLICIES, "the enforcement of the policies", sorted(policies), gap.doubt)
+    if Capability.EGRESS_ADDRESSES in gap.missing:
+        yield await _egress_loss(client, gap.doubt)
+    if drains_nodes("network", source, target):
+        nodes = {name_of(node) for node in await all_of(client, resources.NODES, labels=REAL_NODES) if runs_port(node, "network")}
+        pods = [pod for pod in await all_of(client, resources.PODS) if pod["spec"].get("nodeName") in nodes]
+        for loss in scratch_losses([pod for pod in pods if not pod["spec"].get("hostNetwork")]):
+            yield loss
+
+
+async def _of_cloud(client: Client, source: Choice, target: Choice) -> AsyncIterator[Loss]:
+    gap = _Gap("cloud", source, target)
+    has_balancers = gap.present is None or Capability.LOAD_BALANCERS in gap.present
+    if has_balancers and source.backend != target.backend:
+        services = [_balanced(service, source.backend) for service in await all_of(client, resources.SERVICES) if ingress_of(service)]
+        is_final = gap.has_nothing or Capability.LOAD_BALANCERS in gap.missing
+        yield Loss(LossKind.ADDRESS, "the addresses of", services, "" if is_final else f"they get new ones from {target.backend}")
+    if Capability.EGRESS_ADDRESSES in gap.missing:
+        yield await _egress_loss(client, "those that a node has by itself stay")
+    if Capability.ROUTES in gap.missing and is_routed_outside(config_of(await read_file(client)).network):
+        advice = "swap to a network that needs no routes first"
+        yield Loss(LossKind.ROUTE, "the routes to the pods of", await _nodes(client), advice, Waiver.ALLOW_STRANDING)
+
+
+async def _of_gateway(client: Client, source: Choice, target: Choice) -> AsyncIterator[Loss]:
+    gap = _Gap("gateway", source, target)
+    if Capability.ROUTES in gap.missing or (gap.present is None and gap.has_nothing):
+        ingresses = await _served(client, resources.INGRESSES, "ingressClassName", resources.INGRESS_CLASSES, "controller")
+        gateways = await _served(client, GATEWAYS, "gatewayClassName", GATEWAY_CLASSES, "controllerName")
+        yield Loss(LossKind.ROUTE, "the addresses and routes of", [*ingresses, *gateways], gap.doubt)
+
+
+async def _of_dns(client: Client, source: Choice, target: Choice) -> AsyncIterator[Loss]:
+    names = [ObjectName("DNSName", "", name) for name in sorted(_dns_names(source) - _dns_names(target))]
+    yield Loss(LossKind.DNS, "the DNS entries for", names)
+
+
+LOSSES = {"network": _of_network, "cloud": _of_cloud, "gateway": _of_gateway, "dns": _of_dns}
+
+
+def _dns_names(choice: Choice) -> set[str]:
+    if choice.backend in EXTERNAL_NAMES:
+        return set()
+    return {name for setting in DNS_ENTRIES for name in choice.settings.get(setting) or ()}
+
+
+async def _nodes(client: Client) -> list[ObjectName]:
+    return [ObjectName.of("Node", node) for node in await all_of(client, resources.NODES, labels=REAL_NODES)]
+
+
+async def _egress_loss(client: Client, advice: str) -> Loss:
+    names = []
+    for namespace in await all_of(client, resources.NAMESPACES):
+        if addresses := egress_addresses.parse(egress_addresses.requested(namespace)).addresses:
+            names.append(ObjectName.of("Namespace", namespace, ", ".join(addresses)))
+    return Loss(LossKind.ADDRESS, "the egress addresses of the namespaces", names, advice)
+
+
+def _balanced(service: Object, cloud: str) -> ObjectName:
+    detail = ", ".join(entry.get("ip") or entry.get("hostname", "") for entry in ingress_of(service))
+    if balancer_class := service["spec"].get("loadBalancerClass"):
+        detail += f", if {cloud} serves its class {balancer_class}"
+    return ObjectName.of("Service", service, detail)
+
+
+async def _served(client: Client, resource: Resource, class_field: str, classes: Resource, controller_field: str) -> Sequence[ObjectName]:
+    """Leave out the objects of other controllers' classes. If no class has a controller of moorings, any of them may be the backend's."""
+    controllers = {name_of(item): item["spec"].get(controller_field, "") for item in await all_of(client, classes)}
+    own = {name for name, controller in controllers.items() if controller == CONTROLLER}
+    foreign = controllers.keys() - own if own else set()
+    objects = [item for item in await all_of(client, resource) if item["spec"].get(class_field) not in foreign]
+    return [ObjectName.of(resource.kind, item, resource.kind) for item in objects]
