@@ -3,22 +3,26 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import AbstractAsyncContextManager, nullcontext
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
 
+from moorings_core.ports.losses import Waiver
 from moorings_core.terminal.signals import ended_by_signals
 
 from .cluster_file_argument import ClusterFile
 from .cluster_lifecycle import BUNDLES, MACHINE_SECONDS
 from .cluster_options import ChosenCluster, with_cluster
-from .move_options import FORCE, KEEP, NO_WAIT, TRUST_TRACKING
-from .options import DRY_RUN
+from .move_options import KEEP, NO_WAIT, TRUST_TRACKING
+from .plan_options import OF_REMOVALS, with_review, with_waivers
 from .swap_options import timeout_option
 
 if TYPE_CHECKING:
+    from moorings_core.operations.apply.options import ApplyOptions
     from moorings_core.operations.apply.site import Site
+    from moorings_core.terminal.plan_review import Review
 
 FILE = click.option("-f", "--file", "file", type=ClusterFile(), required=True, help="the cluster file, - for standard input")
 
@@ -26,8 +30,11 @@ FILE = click.option("-f", "--file", "file", type=ClusterFile(), required=True, h
 @click.command()
 @FILE
 @with_cluster
-@DRY_RUN
-@FORCE
+@with_review
+@with_waivers(*Waiver)
+@click.option(
+    "--force", is_flag=True, help="--allow-unowned-pods for volume moves; with `machines`, also what `node remove --force` allows"
+)
 @KEEP
 @TRUST_TRACKING
 @NO_WAIT
@@ -37,7 +44,8 @@ FILE = click.option("-f", "--file", "file", type=ClusterFile(), required=True, h
 def apply(
     file: Path,
     cluster: ChosenCluster,
-    dry_run: bool,
+    review: Review,
+    waivers: frozenset[Waiver],
     force: bool,
     keep: int | None,
     wait: bool,
@@ -46,33 +54,30 @@ def apply(
     restart: bool,
     bundles: tuple[Path, ...] = (),
 ) -> None:
-    """Apply a cluster file to a running cluster. It first shows which changes apply live, which need a restart, and which are impossible.
+    """Apply a cluster file to a running cluster. It first shows its plan, and at a terminal it asks before you lose anything.
 
     If any check fails, nothing changes. Backends that were changed by `moorings swap` are also set to match the file. The command is safe
     to interrupt and repeat.
 
-    A file with a `machines` section identifies its cluster, and the command adds and removes hosts or pool machines to match it. With such
-    a file, --force also removes nodes that have local volumes or pods without an owner.
+    A file with a `machines` section identifies its cluster, and the command adds and removes hosts or pool machines to match it.
 
     Example: moorings apply -f cluster.yaml --dry-run
     """
-    from moorings_core.config import read
     from moorings_core.operations.apply import execution
+    from moorings_core.operations.apply.options import ApplyOptions
     from moorings_core.swaps.backend_swap import Options
 
     of_storage = Options(force=force, readAll=not trust_tracking)
     if keep is not None:
         of_storage["keepSeconds"] = keep
-    options = execution.ApplyOptions(timeout, of_storage, wait, dry_run, restart)
-    text = read(file)
-    with ended_by_signals():
-        if cluster == ChosenCluster(None, None) and _has_machines(text, str(file)):
-            from moorings_core.operations.clusters import cluster_text, creation, session
+    options = ApplyOptions(timeout, of_storage, wait, review.dry_run, restart, waivers)
 
-            of_machines = session.Options(max(timeout, MACHINE_SECONDS), dry_run, bundles, force=force)
-            asyncio.run(creation.apply(cluster_text.ClusterFile.load(file, text), of_machines, options, click.echo))
-        else:
-            asyncio.run(execution.apply(site_of(cluster, file, text), options, click.echo))
+    async def work(opening: AbstractAsyncContextManager[Site]) -> None:
+        async with opening as site:
+            await execution.apply(site, options, review)
+
+    with ended_by_signals():
+        asyncio.run(work(site_of(cluster, file, options, bundles, force=force)))
 
 
 def _has_machines(text: str, source: str) -> bool:
@@ -83,14 +88,21 @@ def _has_machines(text: str, source: str) -> bool:
     return machines is not None and not machines.fields().keys().isdisjoint(("hosts", "pools"))
 
 
-def site_of(cluster: ChosenCluster, file: Path, text: str | None = None) -> Site:
-    """Return the hosts or the lab that a file is meant for; without a name, its metadata.name is the lab. Raises MooringsError."""
+def site_of(
+    cluster: ChosenCluster, file: Path, options: ApplyOptions, bundles: tuple[Path, ...] = (), *, force: bool = False
+) -> AbstractAsyncContextManager[Site]:
+    """Open the machines, the hosts or the lab that a file is meant for; without a name, its metadata.name is the lab."""
     from moorings_core.config import read
     from moorings_core.config.kubeconfig_choice import labs
     from moorings_core.operations.apply.site import hosts
 
-    text = read(file) if text is None else text
+    text = read(file)
+    if cluster == ChosenCluster(None, None) and _has_machines(text, str(file)):
+        from moorings_core.operations.clusters import cluster_text, machines_site, session
+
+        waivers = options.waivers.union(OF_REMOVALS) if force else options.waivers
+        of_machines = session.Options(max(options.timeout, MACHINE_SECONDS), options.dry_run, bundles, waivers=waivers)
+        return machines_site.open_machines(cluster_text.ClusterFile.load(file, text), of_machines)
     if kubeconfig := cluster.hosts_kubeconfig():
-        return hosts(kubeconfig, text, str(file))
-    site: Site = labs(cluster.lab).site(cluster.lab, text, str(file))
-    return site
+        return nullcontext(hosts(kubeconfig, text, str(file)))
+    return nullcontext(labs(cluster.lab).site(cluster.lab, text, str(file)))

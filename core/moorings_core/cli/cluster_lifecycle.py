@@ -4,18 +4,20 @@ from __future__ import annotations
 
 import asyncio
 import shlex
-import signal
 import sys
 import tempfile
+from dataclasses import replace
 from pathlib import Path
 
 import click
 
 from moorings_core.operations.bundles.platforms import ARCHITECTURES, OLDEST_GLIBC, PYTHONS, Platform
+from moorings_core.ports.losses import Waiver
+from moorings_core.terminal.plan_review import Review, ask
 from moorings_core.terminal.progress import say
 from moorings_core.terminal.signals import ended_by_signals
 
-from .options import DRY_RUN
+from .plan_options import with_review, with_waivers
 
 MACHINE_SECONDS = 300
 GLIBCS = [f"2.{minor}" for minor in range(OLDEST_GLIBC, 60)]
@@ -45,13 +47,13 @@ TIMEOUT = click.option(
 
 @click.command()
 @FILE
-@DRY_RUN
+@with_review
 @BUNDLES
 @CHECK
 @CHECK_IMAGE
 @click.option("--write-kubeconfig", "copy", type=NEW_FILE, help="also write the administrator's kubeconfig to this file")
 @TIMEOUT
-def create(file: Path, dry_run: bool, bundles: tuple[Path, ...], check: bool, check_image: str, copy: Path | None, timeout: int) -> None:
+def create(file: Path, review: Review, bundles: tuple[Path, ...], check: bool, check_image: str, copy: Path | None, timeout: int) -> None:
     """Create a cluster on your hosts or in a cloud, and print the path of its kubeconfig. Safe to interrupt and repeat.
 
     Example: export KUBECONFIG=$(moorings cluster create -f metal.yaml)
@@ -60,22 +62,27 @@ def create(file: Path, dry_run: bool, bundles: tuple[Path, ...], check: bool, ch
     from moorings_core.operations.clusters.cluster_text import ClusterFile
     from moorings_core.operations.clusters.session import Options
 
+    is_for_progress = review.output == "text" and not review.dry_run  # the standard output is then the path of the kubeconfig alone
+    shown = replace(review, write=say) if is_for_progress else review
     with ended_by_signals():
-        options = Options(timeout, dry_run, bundles, check, check_image)
-        kubeconfig = asyncio.run(creation.create(ClusterFile.load(file), options, click.echo, copy))
+        options = Options(timeout, review.dry_run, bundles, check, check_image)
+        kubeconfig = asyncio.run(creation.create(ClusterFile.load(file), options, shown, copy))
     if kubeconfig:
         say(f"Next: export KUBECONFIG={shlex.quote(str(kubeconfig))}")
-        click.echo(kubeconfig)
+        review.report(str(kubeconfig))
 
 
 @click.command()
 @FILE
-@DRY_RUN
+@with_review
 @BUNDLES
 @CHECK
 @CHECK_IMAGE
 @TIMEOUT
-def upgrade(file: Path, dry_run: bool, bundles: tuple[Path, ...], check: bool, check_image: str, timeout: int) -> None:
+@with_waivers(Waiver.SKIP_HEALTH_CHECK)
+def upgrade(
+    file: Path, waivers: frozenset[Waiver], review: Review, bundles: tuple[Path, ...], check: bool, check_image: str, timeout: int
+) -> None:
     """Upgrade a cluster's hosts to this release, one at a time. It stops at the first failed check; pods keep running.
 
     Example: moorings cluster upgrade -f metal.yaml
@@ -85,15 +92,16 @@ def upgrade(file: Path, dry_run: bool, bundles: tuple[Path, ...], check: bool, c
     from moorings_core.operations.clusters.session import Options
 
     with ended_by_signals():
-        asyncio.run(operation.upgrade(ClusterFile.load(file), Options(timeout, dry_run, bundles, check, check_image), click.echo))
+        asyncio.run(
+            operation.upgrade(ClusterFile.load(file), Options(timeout, review.dry_run, bundles, check, check_image, waivers), review)
+        )
 
 
 @click.command()
 @FILE
-@DRY_RUN
-@click.option("--yes", is_flag=True, allow_from_autoenv=False, help="do not ask for confirmation")
+@with_review
 @click.option("--delete-data", is_flag=True, allow_from_autoenv=False, help="also delete the volumes on hosts and the disks in the cloud")
-def delete(file: Path, dry_run: bool, yes: bool, delete_data: bool) -> None:
+def delete(file: Path, review: Review, delete_data: bool) -> None:
     """Delete a cluster. In a cloud it deletes the machines and the network; on your hosts it uninstalls moorings.
 
     It asks for confirmation, and keeps volumes unless you pass --delete-data.
@@ -106,11 +114,11 @@ def delete(file: Path, dry_run: bool, yes: bool, delete_data: bool) -> None:
     cluster = ClusterFile.load(file)
 
     def confirm() -> None:
-        if not yes:
+        if review.may_ask:
             _ask_for_name(cluster.config.name)
 
     with ended_by_signals():
-        asyncio.run(deletion.delete(cluster, click.echo, confirm, delete_data=delete_data, dry_run=dry_run))
+        asyncio.run(deletion.delete(cluster, review, confirm, delete_data=delete_data))
 
 
 @click.command()
@@ -148,10 +156,5 @@ def bundle(output: Path, file: Path | None, python: str, architecture: str, glib
 def _ask_for_name(name: str) -> None:
     if not sys.stdin.isatty():
         raise click.UsageError("nothing was deleted: confirmation needs a terminal, so pass --yes")
-    handler = signal.signal(signal.SIGINT, signal.default_int_handler)  # asyncio's handler would wait for the end of the line
-    try:
-        answer = click.prompt("Type the cluster's name to delete it", default="", show_default=False, err=True)
-    finally:
-        signal.signal(signal.SIGINT, handler)
-    if answer.strip() != name:
+    if ask("Type the cluster's name to delete it:") != name:
         raise click.UsageError(f"nothing was deleted: the cluster's name is {name}")

@@ -4,38 +4,40 @@ from __future__ import annotations
 
 import asyncio
 import sys
-from functools import partial
+from dataclasses import replace
 from pathlib import Path
 
 import click
 
 from .apply import FILE, site_of
 from .cluster_options import ChosenCluster, with_cluster
+from .options import TEXT_OUTPUT
 
 
 @click.command()
 @FILE
 @with_cluster
-def diff(file: Path, cluster: ChosenCluster) -> None:
-    """Show what `moorings apply` would change, without changing anything. As with kubectl diff, the exit code is 1 if anything differs.
+@TEXT_OUTPUT
+def diff(file: Path, cluster: ChosenCluster, output: str = "text") -> None:
+    """Show the plan of `moorings apply`, by reading alone. As with kubectl diff, the exit code is 1 if anything differs.
 
     Example: moorings diff -f cluster.yaml
     """
-    from moorings_core.operations.admin_client import connected
-    from moorings_core.operations.apply.change_plan import ApplyMethod
-    from moorings_core.operations.apply.plan import Plan, make_plan
-    from moorings_core.operations.apply.site import NoCluster, NotRunning
+    from moorings_core.operations.apply.options import ApplyOptions
+    from moorings_core.operations.apply.plan import field_step, propose
+    from moorings_core.operations.apply.site import NotRunning
+    from moorings_core.terminal.plan_review import Review
+    from moorings_core.terminal.plans import Plan
+
+    async def compare() -> Plan:
+        options = ApplyOptions(timeout=60.0, dry_run=True)
+        async with site_of(cluster, file, options) as site:
+            return (await propose(site, options, checked=False)).plan
 
     try:
-        site = site_of(cluster, file)
-        plan = asyncio.run(connected(site.kubeconfig, partial(make_plan, site=site)))
-    except NoCluster as absence:
-        click.echo(absence)
-        sys.exit(1)
+        plan = asyncio.run(compare())
     except NotRunning as stop:
         click.echo(f"comparing only with the last applied file, because {stop}", err=True)
-        plan = Plan("", stop.changes, (), (), ())
-    lines = plan.lines(*set(ApplyMethod) - {ApplyMethod.NEVER}) + [f"{line} (refused)" for line in plan.lines(ApplyMethod.NEVER)]
-    for line in lines:
-        click.echo(line)
-    sys.exit(1 if lines else 0)
+        plan = Plan("the last applied file", [field_step(change) for change in stop.changes])
+    Review(output=output).show(replace(plan, unchanged=""))
+    sys.exit(1 if plan.steps else 0)

@@ -9,7 +9,9 @@ import click
 
 from moorings_core.values.durations import seconds_of
 
-FORCE = click.option("--force", is_flag=True, help="also move the volumes of pods without an owner, which restarts their containers")
+FORCE = click.option(
+    "--force", "--allow-unowned-pods", is_flag=True, help="also move the volumes of pods without an owner, which restarts their containers"
+)
 TRUST_TRACKING = click.option(
     "--trust-tracking", is_flag=True, help="shorten the pause: do not compare the blocks that changed block tracking reports as unchanged"
 )

@@ -10,9 +10,12 @@ import click
 from click.shell_completion import CompletionItem
 
 from moorings_core.entry_points import entry_points
+from moorings_core.ports.losses import Waiver
+from moorings_core.terminal.plan_review import Review
 
 from .cluster_options import LAB_OPTION
-from .options import DRY_RUN, WAIT
+from .options import WAIT
+from .plan_options import OF_REMOVALS, with_review, with_waivers
 
 if TYPE_CHECKING:
     from moorings_core.ports.cluster import LabNode
@@ -33,7 +36,9 @@ class LabNodes(Protocol):
     def add_node(self, lab: str | None, wanted: LabNode, wait: float) -> None:
         """Add a node and wait until it is Ready."""
 
-    def remove_node(self, lab: str | None, node_name: str, wait: float, *, force: bool, dry_run: bool) -> None:
+    def remove_node(
+        self, lab: str | None, node_name: str, wait: float, *, force: bool, dry_run: bool, review: Review, waivers: frozenset[Waiver]
+    ) -> None:
         """Drain and remove a node."""
 
     def complete(self, context: click.Context, parameter: click.Parameter, incomplete: str) -> list[CompletionItem]:
@@ -135,19 +140,20 @@ def add(
 @node.command()
 @click.argument("node_name", metavar="[LAB/]NODE", shell_complete=_complete)
 @LAB_OPTION
-@click.option(
-    "--force", is_flag=True, help="remove the node even if that loses pods or data or violates a PodDisruptionBudget; prints what is lost"
-)
+@with_waivers(*OF_REMOVALS)
+@click.option("--force", is_flag=True, help="the same as all of the five flags above")
 @CLOUD
 @DATA
 @WAIT
-@DRY_RUN
-def remove(node_name: str, name: str | None, force: bool, cloud: bool, data: Path, wait: float, dry_run: bool = False) -> None:
+@with_review
+def remove(
+    node_name: str, name: str | None, force: bool, cloud: bool, data: Path, wait: float, review: Review, waivers: frozenset[Waiver]
+) -> None:
     """Drain a node, then remove it and its disk. Example: moorings node remove node-3"""
 
     if cloud:
         from moorings_core.operations.nodes import cloud_nodes
 
-        asyncio.run(cloud_nodes.remove(data, node_name, wait, force=force, dry_run=dry_run))
+        asyncio.run(cloud_nodes.remove(data, node_name, wait, force=force, review=review, waivers=waivers))
         return
-    _labs().remove_node(name, node_name, wait, force=force, dry_run=dry_run)
+    _labs().remove_node(name, node_name, wait, force=force, dry_run=review.dry_run, review=review, waivers=waivers)

@@ -9,19 +9,22 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from moorings_core.ports.losses import Waiver
 from moorings_core.terminal.progress import say
 from moorings_core.terminal.signals import ended_by_signals
 
 from .cluster_options import ChosenCluster, Verb, with_cluster
-from .options import DRY_RUN
+from .plan_options import with_review, with_waivers
 from .swap_options import PARAMETERS, WAIT, checked_seconds, parameter_patch, timeout_option
 from .swap_storage import storage
 
 if TYPE_CHECKING:
-    from moorings_core.ports.client import Client
+    from moorings_core.client.http import HttpClient
     from moorings_core.swaps.backend_swap import Options, Spec
     from moorings_core.swaps.choice import Choice
+    from moorings_core.terminal.plan_review import Review
 
+FORCE = click.option("--force", is_flag=True, help="the same as all --skip flags, and the --allow flags that take no value")
 RESULTS = {
     "network": "network is {backend} on {nodes} after {seconds:.2f} s",
     "services": "the proxy is {backend} on {nodes} after {seconds:.2f} s",
@@ -40,7 +43,7 @@ def command() -> None:
     """
 
 
-def _swap_verb(name: str, default_timeout: float) -> Callable[[Callable[..., Spec]], click.Command]:
+def _swap_verb(name: str, default_timeout: float, *offered: Waiver) -> Callable[[Callable[..., Spec]], click.Command]:
     """Make a verb of a function that turns a port's own options into its part of the spec."""
 
     def register(own_part: Callable[..., Spec]) -> click.Command:
@@ -49,17 +52,29 @@ def _swap_verb(name: str, default_timeout: float) -> Callable[[Callable[..., Spe
         @with_cluster
         @PARAMETERS
         @timeout_option(default_timeout)
-        @DRY_RUN
+        @with_review
+        @with_waivers(*offered, Waiver.SKIP_HEALTH_CHECK)
         @WAIT
         @functools.wraps(own_part)
         def verb(
-            backend: str, cluster: ChosenCluster, given: tuple[str, ...], timeout: float, dry_run: bool, wait: bool, **own: Any
+            backend: str,
+            cluster: ChosenCluster,
+            given: tuple[str, ...],
+            timeout: float,
+            review: Review,
+            waivers: frozenset[Waiver],
+            wait: bool,
+            **own: Any,
         ) -> None:
+            from moorings_core.swaps.backend_swap import waiver_options
+
             if not backend:
                 raise click.UsageError("BACKEND is empty: `moorings backends` lists them")
             spec = own_part(**own) | {"backend": backend, "parameters": parameter_patch(given), "timeoutSeconds": timeout}
+            if waivers:
+                spec["options"] = spec.get("options", {}) | waiver_options(waivers)
             with ended_by_signals():
-                cluster.run(lambda client: _swap(client, cluster, spec, dry_run=dry_run, wait=wait))
+                cluster.run(lambda client: _swap(client, cluster, spec, review, wait=wait))
 
         return verb
 
@@ -70,13 +85,9 @@ def _drain_option(default: float, meaning: str) -> Callable[[Verb], Verb]:
     return click.option("--drain", default=default, show_default=True, callback=checked_seconds, help=meaning)
 
 
-@_swap_verb("network", 60.0)
+@_swap_verb("network", 60.0, Waiver.SKIP_PROBES, Waiver.ALLOW_UNOWNED_PODS, Waiver.ALLOW_PARTITION)
 @click.option("--mtu", metavar="BYTES|auto", help="the MTU of pods, including running pods")
-@click.option(
-    "--force",
-    is_flag=True,
-    help="skip the probes; with external: also accept pods without an owner, and networks that can't reach each other",
-)
+@FORCE
 @click.option("--drain", type=click.IntRange(1, 86400), help="seconds to drain one node in a swap to or from external  [default: 300]")
 def network(mtu: str | None, force: bool, drain: int | None) -> Spec:
     """Swap the network backend without losing packets.
@@ -92,8 +103,8 @@ def network(mtu: str | None, force: bool, drain: int | None) -> Spec:
     return {"port": "network", "settings": {} if mtu is None else parameter_patch([f"mtu={mtu}"]), "options": options}
 
 
-@_swap_verb("proxy", 60.0)
-@click.option("--force", is_flag=True, help="don't probe the new proxy")
+@_swap_verb("proxy", 60.0, Waiver.SKIP_PROBES)
+@FORCE
 def proxy(force: bool) -> Spec:
     """Swap the service proxy without dropping connections. `swap proxy` and `swap services` are the same command.
 
@@ -102,7 +113,7 @@ def proxy(force: bool) -> Spec:
     return {"port": "services", "options": {"force": force}}
 
 
-@_swap_verb("dns", 60.0)
+@_swap_verb("dns", 60.0, Waiver.SKIP_PROBES, Waiver.ALLOW_DNS_LOSS)
 @click.option("--upstream", multiple=True, metavar="ADDRESS", help="a DNS server for names outside the cluster")
 @click.option("--resolv-conf", metavar="PATH", help="the file on each node that lists upstream DNS servers")
 @click.option("--allow-queries-from", multiple=True, metavar="CIDR", help="a range outside the cluster whose queries are answered")
@@ -112,7 +123,7 @@ def proxy(force: bool) -> Spec:
 )
 @click.option("--host", multiple=True, metavar="NAME=ADDRESSES", help="answer a name with these addresses, separated by commas")
 @click.option("--rewrite", multiple=True, metavar="NAME=TARGET", help="answer a name with the records of another name")
-@click.option("--force", is_flag=True, help="don't query the new DNS server or its upstreams, and accept pods that lose DNS")
+@FORCE
 def dns(
     upstream: tuple[str, ...],
     resolv_conf: str | None,
@@ -153,7 +164,7 @@ def gateway(drain: float) -> Spec:
     return {"port": "gateway", "options": {"drainSeconds": drain}}
 
 
-@_swap_verb("cloud", 900.0)
+@_swap_verb("cloud", 900.0, Waiver.ALLOW_STRANDING)
 @_drain_option(30.0, "seconds for which a Service keeps its old address after the new address works")
 def cloud(drain: float) -> Spec:
     """Move all load balancers to another cloud. Each Service has both addresses until the new address works.
@@ -176,25 +187,24 @@ command.add_command(proxy, "services")
 command.add_command(storage)
 
 
-async def _swap(client: Client, cluster: ChosenCluster, spec: Spec, *, dry_run: bool, wait: bool) -> None:
-    from moorings_core.operations import swapping
+async def _swap(client: HttpClient, cluster: ChosenCluster, spec: Spec, review: Review, *, wait: bool) -> None:
+    from moorings_core.operations import swap_planning, swapping
     from moorings_core.swaps.requests import create_swap
 
-    started = time.monotonic()
     source = await swapping.present_choice(client, spec)
     spec = spec | {"parameters": {**_lab_parameters(cluster, spec, source), **spec["parameters"]}}
-    if dry_run:
-        click.echo("\n".join(await swapping.preview(client, spec, say)))
+    if not await swap_planning.accepts_swap(client, spec, review):
         return
+    started = time.monotonic()
     if not wait:
-        click.echo(f"backendswap/{(await create_swap(client, spec))['metadata']['name']}")
+        review.report(f"backendswap/{(await create_swap(client, spec))['metadata']['name']}")
         return
     status = await swapping.follow(client, spec, say)
     absent = swapping.absent_nodes(status)
     nodes = "all Ready nodes" if absent else "all nodes"
     result = RESULTS[spec["port"]].format(backend=spec["backend"], nodes=nodes, seconds=time.monotonic() - started)
     has_left_a_cloud = spec["port"] == "cloud" and status["source"]["backend"] != spec["backend"]
-    click.echo(f"{result}, and nothing is left in the previous one" if has_left_a_cloud else result)
+    review.report(f"{result}, and nothing is left in the previous one" if has_left_a_cloud else result)
     if absent:
         say(f"not confirmed by {', '.join(absent)}: not Ready")
 

@@ -6,16 +6,18 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from moorings_core.ports.losses import Waiver
 from moorings_core.terminal.signals import ended_by_signals
 
 from .cluster_options import ChosenCluster, with_cluster
 from .move_options import FORCE, KEEP, NO_WAIT, TRUST_TRACKING
-from .options import DRY_RUN
+from .plan_options import with_review, with_waivers
 from .swap_options import PARAMETERS, parameter_patch, timeout_option
 
 if TYPE_CHECKING:
-    from moorings_core.ports.client import Client
+    from moorings_core.client.http import HttpClient
     from moorings_core.swaps.backend_swap import Options
+    from moorings_core.terminal.plan_review import Review
 
 
 @click.command()
@@ -26,31 +28,33 @@ if TYPE_CHECKING:
 @KEEP
 @TRUST_TRACKING
 @FORCE
-@DRY_RUN
+@with_waivers(Waiver.ALLOW_DATA_LOSS, Waiver.ALLOW_STRANDING, Waiver.SKIP_HEALTH_CHECK)
+@with_review
 @NO_WAIT
 @timeout_option(60.0, "seconds to wait for the nodes to start the driver")
-def storage(storage_class: str, backend: str, cluster: ChosenCluster, **flags: Any) -> None:
+def storage(storage_class: str, backend: str, cluster: ChosenCluster, review: Review, **flags: Any) -> None:
     """Change the backend or parameters of a StorageClass. Its volumes move one at a time while pods keep running.
 
     Example: moorings swap storage local btrfs -p poolSize=20Gi
     """
     from moorings_core.config.kubeconfig_choice import labs
+    from moorings_core.operations.swap_planning import accepts_swap
     from moorings_core.operations.volumes import class_swap
+    from moorings_core.swaps.backend_swap import waiver_options
 
     parameters = parameter_patch(flags["given"])
     options: Options = {"force": flags["force"], "readAll": not flags["trust_tracking"]}
+    options |= waiver_options(flags["waivers"])
     if flags["keep"] is not None:
         options["keepSeconds"] = flags["keep"]
 
-    async def work(client: Client) -> None:
+    async def work(client: HttpClient) -> None:
         spec = await class_swap.swap_spec(client, storage_class, backend, parameters, options)
         spec["timeoutSeconds"] = flags["timeout"]
         if not cluster.hosts_kubeconfig():
-            spec["parameters"] = await labs(cluster.lab).prepare_storage(cluster.lab, backend, spec["parameters"], dry_run=flags["dry_run"])
-        if flags["dry_run"]:
-            await class_swap.preview(client, spec)
-        else:
-            await class_swap.swap_class(client, spec, wait=flags["wait"])
+            spec["parameters"] = await labs(cluster.lab).prepare_storage(cluster.lab, backend, spec["parameters"], dry_run=review.dry_run)
+        if await accepts_swap(client, spec, review):
+            await class_swap.swap_class(client, spec, review.report, wait=flags["wait"])
 
     with ended_by_signals():
         cluster.run(work)

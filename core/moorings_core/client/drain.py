@@ -7,16 +7,22 @@ PodDisruptionBudget are answered with 429 and tried again).
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 
+from moorings_core.component_helpers.node_removal import MIRROR as MIRROR
+from moorings_core.component_helpers.node_removal import Placement, is_evictable, pinned_values
+from moorings_core.component_helpers.workload_health import owner_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Conflict, MooringsError, NotFound, TooManyRequests
-from moorings_core.ports.objects import Object
+from moorings_core.ports.losses import Waiver
+from moorings_core.ports.objects import Key, Object, key_of, name_of, uid_of
 
+from .health import HealthCheck, Unhealthy
+from .paging import all_of
 from .resources import NODES, PERSISTENT_VOLUMES, PODS
 
-MIRROR = "kubernetes.io/config.mirror"
 POLL_SECONDS = 0.2
 
 
@@ -35,17 +41,12 @@ class Plan:
 def plan(node: str, pods: Sequence[Object], volumes: Sequence[Object]) -> Plan:
     """Plan the drain of a node."""
     movable, losses = [], []
-    for pod in pods:
-        metadata = pod["metadata"]
-        controller = next((owner for owner in metadata.get("ownerReferences", ()) if owner.get("controller")), None)
-        ended = pod.get("status", {}).get("phase") in ("Succeeded", "Failed")
-        if MIRROR in metadata.get("annotations", {}) or (controller is not None and controller["kind"] == "DaemonSet"):
-            continue
+    for pod in filter(is_evictable, pods):
         movable.append(pod)
-        if controller is None and not ended:
+        if not owner_of(pod) and pod.get("status", {}).get("phase") not in ("Succeeded", "Failed"):
             losses.append(f"pod {pod_name(pod)}, which no controller would recreate")
     for volume in volumes:
-        if _is_only_on(volume, node):
+        if node in pinned_values(volume):
             claim = volume["spec"].get("claimRef", {})
             of_claim = f" of claim {claim['namespace']}/{claim['name']}" if claim else ""
             losses.append(f"volume {volume['metadata']['name']}{of_claim}, whose data is on this node")
@@ -53,39 +54,61 @@ def plan(node: str, pods: Sequence[Object], volumes: Sequence[Object]) -> Plan:
 
 
 async def drain(
-    client: Client, node: str, timeout: float, *, running: bool, force: bool, report: Callable[[str], None] | None = None
+    client: Client,
+    node: str,
+    timeout: float,
+    *,
+    running: bool,
+    force: bool,
+    report: Callable[[str], None] | None = None,
+    waivers: Collection[Waiver] = (),
 ) -> list[str]:
-    """Evict a node's pods and wait until they are gone; return what is lost. Raises DrainRefused: then pods may run there again.
+    """Evict a node's pods, and wait until their workloads are healthy elsewhere; return what is lost.
 
+    Raises DrainRefused: then pods may run there again. force: grants all waivers.
     running: whether the node has power; pods of one that has not are gone already, and go from the API with their node.
     """
-    work = await checked_plan(client, node, force=force)
+    waivers = frozenset(Waiver) if force else waivers
+    placement = await read_placement(client, [node])
+    losses = placement.losses([node])
+    if refusals := [loss.refusal for loss in losses if not loss.is_allowed(waivers)]:
+        raise DrainRefused(f"{node} was not removed: {'; '.join(refusals)}")
+    lines = [f"lost: {loss}" for loss in losses]
     cordoned = await cordon(client, node)
     if not running:
-        return list(work.losses)
+        return lines
+    doomed = {Key(name.namespace, name.name) for loss in losses if loss.waiver for name in loss.objects if name.kind == "Pod"}
+    health = HealthCheck(client, timeout, waivers, report or (lambda line: None))
     try:
-        kept = await evict(client, work.movable, timeout, report)
-        if kept and not force:
+        await health.record(without_pods=doomed)
+        kept = await evict(client, placement.pods_on([node]), timeout, report)
+        if kept and Waiver.IGNORE_BUDGETS not in waivers:
             reasons = "; ".join(f"{name}: {reason}" for name, reason in kept.items())
-            raise DrainRefused(
-                f"{node} was not removed, because it still has pods after {timeout:g}s: {reasons}. --force removes it anyway"
-            )
-        return [*work.losses, *(f"pod {name} was lost with its node: {reason}" for name, reason in kept.items())]
-    except BaseException:
+            advice = f"{Waiver.IGNORE_BUDGETS.flag} removes it anyway"
+            raise DrainRefused(f"{node} was not removed, because it still has pods after {timeout:g}s: {reasons}. {advice}")
+        if Waiver.SKIP_HEALTH_CHECK not in waivers:  # otherwise nothing waits for their replacements
+            await _delete(client, [pod for pod in placement.pods_on([node]) if pod_name(pod) in kept])
+        await health.confirm("its drain", without_nodes=[node])
+    except BaseException as error:
         if cordoned:
             await uncordon(client, node)
+        if isinstance(error, Unhealthy):
+            raise DrainRefused(f"{node} was not removed: {error}") from None
         raise
+    return [*lines, *(f"pod {name} was lost with its node: {reason}" for name, reason in kept.items())]
 
 
-async def checked_plan(client: Client, node: str, *, force: bool) -> Plan:
-    """Plan the drain of a node from the API. Raises DrainRefused if something would be lost, unless forced."""
-    pods = [pod for pod in (await client.list(PODS)).items if pod["spec"].get("nodeName") == node]
-    work = plan(node, pods, (await client.list(PERSISTENT_VOLUMES)).items)
-    if work.losses and not force:
-        raise DrainRefused(
-            f"{node} was not removed, because this would be lost with it: {'; '.join(work.losses)}. --force removes it anyway"
-        )
-    return work
+async def read_placement(client: Client, names: Collection[str] = ()) -> Placement:
+    """Read where pods and volumes are. names: of machines that may still have data, although their Node is deleted."""
+    deleted: list[Object] = [{"metadata": {"name": name}, "spec": {}} for name in names]
+    nodes = [*deleted, *await all_of(client, NODES)]
+    return Placement(nodes, await all_of(client, PODS), await all_of(client, PERSISTENT_VOLUMES))
+
+
+async def _delete(client: Client, pods: Sequence[Object]) -> None:
+    for pod in pods:
+        with suppress(NotFound, Conflict):
+            await client.delete(PODS, name_of(pod), key_of(pod).namespace, uid=uid_of(pod))
 
 
 async def evict(client: Client, pods: Sequence[Object], timeout: float, report: Callable[[str], None] | None = None) -> dict[str, str]:
@@ -161,15 +184,6 @@ async def cordon(client: Client, node: str) -> bool:
 async def uncordon(client: Client, node: str) -> None:
     """Mark a node schedulable."""
     await client.patch(NODES, node, "", {"spec": {"unschedulable": None}})
-
-
-def _is_only_on(volume: Object, node: str) -> bool:
-    """Whether a volume can be reached from no other node."""
-    terms = volume["spec"].get("nodeAffinity", {}).get("required", {}).get("nodeSelectorTerms", ())
-    return bool(terms) and all(
-        any(e["operator"] == "In" and e.get("values") == [node] for e in (*term.get("matchExpressions", ()), *term.get("matchFields", ())))
-        for term in terms
-    )
 
 
 def pod_name(pod: Object) -> str:

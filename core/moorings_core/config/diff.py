@@ -28,10 +28,15 @@ class Change(NamedTuple):
     old: Any
     new: Any
 
-    def __str__(self) -> str:
+    @property
+    def values(self) -> str:
+        """Both values, without passwords."""
         if self.path.endswith(f".{PASSWORD}"):
-            return f"{self.path}: {'...' if self.old else 'nothing'} -> {'...' if self.new else 'nothing'}"
-        return f"{self.path}: {shown(self.old)} -> {shown(self.new)}"
+            return f"{'...' if self.old else 'nothing'} -> {'...' if self.new else 'nothing'}"
+        return f"{shown(self.old)} -> {shown(self.new)}"
+
+    def __str__(self) -> str:
+        return f"{self.path}: {self.values}"
 
 
 def changed_fields(old: ClusterConfig, new: ClusterConfig) -> Sequence[Change]:

@@ -17,7 +17,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import Protocol
+from typing import Protocol, runtime_checkable
 
 from .cluster import ClusterConfig
 from .errors import MooringsError
@@ -136,6 +136,14 @@ class Provisioner(Protocol):
 
     def resources(self) -> Sequence[CloudResource]:
         """Return all that the cluster has in the cloud apart from machines; after `destroy`, that is what still costs money."""
+
+
+@runtime_checkable
+class ComparesMachines(Protocol):
+    """A provisioner that can tell which machines are not what their pool would create now."""
+
+    def deviations(self, pool: PoolConfig) -> Mapping[str, Sequence[str]]:
+        """Return what the pool's machines have in place of its values, such as "the type e2-small", by their names. Changes nothing."""
 
 
 class ProvisionerBackend(Protocol):

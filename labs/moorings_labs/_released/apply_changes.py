@@ -14,12 +14,13 @@ from moorings_core.config.passwords import extract_passwords
 from moorings_core.operations.admin_client import connected
 from moorings_core.operations.apply import execution
 from moorings_core.operations.apply.change_plan import PlannedChange
-from moorings_core.operations.apply.execution import ApplyOptions as ApplyOptions
+from moorings_core.operations.apply.options import ApplyOptions as ApplyOptions
 from moorings_core.operations.apply.rolling_restart import POLL_SECONDS as POLL_SECONDS
 from moorings_core.operations.apply.site import Site
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object
 from moorings_core.swaps.stored_file import read_file
+from moorings_core.terminal.plan_review import Review
 from moorings_core.terminal.progress import say
 from moorings_labs._released.storage.class_swap import StorageSwap
 from moorings_labs.lab import Lab
@@ -43,7 +44,7 @@ async def apply_live(
 
 async def _apply(client: Client, site: Site, options: ApplyOptions) -> Sequence[Object]:
     earlier = {move["metadata"]["uid"] for move in (await client.list(VOLUME_MOVES)).items}
-    await execution.apply(site, options, say)
+    await execution.apply(site, options, Review(write=say))
     return [move for move in (await client.list(VOLUME_MOVES)).items if move["metadata"]["uid"] not in earlier]
 
 

@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING
 from moorings_core.cli.node import node
 from moorings_core.cli.options import WAIT
 from moorings_core.moved_modules import names_moved_to
+from moorings_core.ports.losses import Waiver
+from moorings_core.terminal.plan_review import Review
 
 from . import lab_argument
 from .lab_argument import NODE, OPTION
@@ -30,14 +32,23 @@ def add_node(lab: str | None, wanted: LabNode, wait: float) -> None:
     asyncio.run(add_remove_node.add(lab, replace(wanted, name=name), wait))
 
 
-def remove_node(lab: str | None, node_name: str, wait: float, *, force: bool, dry_run: bool) -> None:
+def remove_node(
+    lab: str | None,
+    node_name: str,
+    wait: float,
+    *,
+    force: bool,
+    dry_run: bool,
+    review: Review | None = None,
+    waivers: frozenset[Waiver] = frozenset(),
+) -> None:
     """Drain and remove a node."""
     from moorings_labs.host import doctor
     from moorings_labs.lifecycle import add_remove_node
 
     doctor.require(doctor.NEEDED[:1])
     lab, name = lab_argument.node_of(node_name, lab)
-    asyncio.run(add_remove_node.remove(lab, name, wait, force=force, dry_run=dry_run))
+    asyncio.run(add_remove_node.remove(lab, name, wait, force=force, dry_run=dry_run, review=review, waivers=waivers))
 
 
 @node.command()

@@ -7,14 +7,19 @@ from __future__ import annotations
 
 import asyncio
 import shutil
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from moorings_core.client import drain
 from moorings_core.client.http import HttpClient
+from moorings_core.component_helpers.node_removal import Placement
 from moorings_core.config.topology_checks import placement_problem
 from moorings_core.operations.nodes import node_removal
 from moorings_core.operations.nodes.node_names import check_node, next_name
 from moorings_core.ports.cluster import LabNode
+from moorings_core.ports.losses import Loss, LossKind, Waiver
+from moorings_core.terminal.plan_review import Review
+from moorings_core.terminal.plans import Method, Plan, PlanStep
 from moorings_core.terminal.progress import say, step
 from moorings_labs import platform_record
 from moorings_labs.disks import mounting, power
@@ -68,11 +73,37 @@ async def add(name: str, node: LabNode, timeout: float) -> None:
             raise
 
 
-async def remove(name: str, node: str, timeout: float, *, force: bool = False, dry_run: bool = False) -> None:
-    """Drain a node, then remove it with everything on it.
+def plan_removal(lab: Lab, node: str, placement: Placement, staying: Sequence[LabNode], waivers: Collection[Waiver]) -> PlanStep:
+    """Return the step that removes a node or a host. staying: those that the lab has afterwards."""
+    plan = lab.plan(node)
+    if not plan.is_node and not plan.ceph_daemons:
+        return PlanStep(f"host {node}", f"remove, with its disk {plan.root}", Method.DELETE)
+    leaving = {other.name for other in lab.config.lab.nodes} - {other.name for other in staying}
+    own = []
+    if plan.is_node and all("node" not in other.roles for other in staying):
+        own.append(Loss(LossKind.NODE, f"the last node that pods of lab {lab.state.name} can run on", waiver=Waiver.ALLOW_STRANDING))
+    if plan.ceph_daemons:
+        own.append(Loss(LossKind.DATA, f"the Ceph of lab {lab.state.name}, with the data of its volumes", waiver=Waiver.ALLOW_DATA_LOSS))
+    planned = node_removal.removal_step(node, [*own, *placement.losses([node], leaving)], waivers, f"its disk {plan.root}")
+    return replace(planned, error=LabError) if own else planned
 
-    Raises drain.DrainRefused, and the node stays, where that would lose data or break a PodDisruptionBudget; with force that is only said.
+
+async def remove(
+    name: str,
+    node: str,
+    timeout: float,
+    *,
+    force: bool = False,
+    dry_run: bool = False,
+    review: Review | None = None,
+    waivers: Collection[Waiver] = (),
+) -> None:
+    """Drain a node, then remove it with everything on it. force: grants all waivers.
+
+    Raises drain.DrainRefused, and the node stays, where that would lose data, strand a workload or break a PodDisruptionBudget.
     """
+    waivers = frozenset(Waiver) if force else waivers
+    review = review or Review(dry_run, write=say)
     with locked(name):
         lab = find_lab(name)
         plan = lab.plan(node)
@@ -80,26 +111,20 @@ async def remove(name: str, node: str, timeout: float, *, force: bool = False, d
             raise LabError(f"the servers of lab {name} are fixed: `moorings node poweroff {name}/{node}` switches one off")
         if plan.is_server:
             raise LabError(f"{node} is the server of lab {name}: it can't be removed; `moorings down {name}` deletes the whole lab")
-        if plan.is_node and len([n for n in lab.config.lab.nodes if "node" in n.roles]) == 1 and not force:
-            raise LabError(f"{node} is the last node that pods of lab {name} can run on: --force removes it anyway")
-        if plan.ceph_daemons and not force:
-            raise LabError(f"{node} has the Ceph of lab {name}, with the data of its volumes: --force removes it anyway")
         need_server(lab)
         removal.require_no_mounts([plan.root.resolve(), lab.layout.node_run(node)], [Disk(lab.layout, node)])
-        if not plan.is_node:
-            say(f"{'would remove' if dry_run else 'removing'} the host {node} and its disk {plan.root}")
-            if not dry_run:
-                await leave(lab, node)
-            return
         client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
         try:
-            if dry_run:
-                await node_removal.preview(client, node, force=force)
-                say(f"would delete {node} and its disk {plan.root}")
+            staying = [other for other in lab.config.lab.nodes if other.name != node]
+            planned = plan_removal(lab, node, await drain.read_placement(client, [node]), staying, waivers)
+            if not review.accepts(Plan(f"lab {name}", [planned], client.credentials.server)):
+                return
+            if not plan.is_node:
+                await leave(lab, node)
                 return
             running = bool(node_processes.pid_of(lab.layout, node))
             with step(f"moving the pods of {node}"):
-                losses = await drain.drain(client, node, timeout, running=running, force=force, report=say)
+                losses = await drain.drain(client, node, timeout, running=running, force=force, report=say, waivers=waivers)
             for loss in losses:
                 say(f"  {loss}")
             with step(f"removing {node}"):

@@ -185,11 +185,13 @@ async def _publish_api(lab: Lab) -> None:
 
 
 async def _change(lab: Lab, text: str, timeout: float) -> None:
-    from moorings_core.operations.apply.execution import ApplyOptions, apply
+    from moorings_core.operations.apply.execution import apply
+    from moorings_core.operations.apply.options import ApplyOptions
+    from moorings_core.terminal.plan_review import Review
 
     from .lab_site import LabSite
 
-    await apply(LabSite(lab, text), ApplyOptions(timeout), say)
+    await apply(LabSite(lab, text), ApplyOptions(timeout), Review(write=say))
 
 
 async def down(name: str, *, dry_run: bool = False) -> None:

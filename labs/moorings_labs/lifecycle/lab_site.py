@@ -6,7 +6,7 @@ That copy is written last. Until then it shows which of the lab's own changes an
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -20,8 +20,10 @@ from moorings_core.operations.apply.processes import Process
 from moorings_core.operations.apply.site import Site, Step
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig, LabNode
+from moorings_core.ports.losses import Waiver
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.restarts.settings import OF_SERVERS, settings_of, with_settings
+from moorings_core.terminal.plans import PlanStep
 from moorings_core.terminal.progress import step
 from moorings_labs import layout as layouts
 from moorings_labs import program_restart
@@ -56,6 +58,17 @@ class LabSite(Site):
         self.lab = lab
         self.applied = load_text(_last_applied(lab.layout)).lab
         self.wanted = load_text(text)
+
+    @property
+    def title(self) -> str:
+        """The target of its plans."""
+        return f"lab {self.lab.state.name}"
+
+    async def plan_machines(
+        self, client: Client, stored: ClusterConfig, changes: Sequence[PlannedChange], waivers: Collection[Waiver]
+    ) -> Sequence[PlanStep]:
+        """Return none: `up` neither adds nor removes nodes."""
+        return []
 
     def text_beside(self, stored: str) -> str:
         """Return the file to store: `up` keeps what swaps have changed, unless the file changes the same field."""

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from moorings_core.client.drain import DrainRefused
+from moorings_core.client.drain import read_placement
 from moorings_core.config import with_lab
 from moorings_core.config.diff import Change
 from moorings_core.config.lab_manifests import with_absolute_manifests
@@ -16,7 +16,10 @@ from moorings_core.operations.apply import change_plan
 from moorings_core.operations.apply.change_plan import ApplyMethod, PlannedChange
 from moorings_core.operations.apply.site import NoCluster, NotRunning, Step
 from moorings_core.ports.client import Client
-from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.cluster import ClusterConfig, LabNode
+from moorings_core.ports.losses import Waiver
+from moorings_core.terminal.plan_review import Review
+from moorings_core.terminal.plans import Method, PlanStep
 from moorings_labs import layout as layouts
 from moorings_labs.egress import control as egress
 from moorings_labs.egress import settings as egress_settings
@@ -57,6 +60,7 @@ class WholeLabSite(LabSite):
     def __init__(self, lab: Lab, text: str) -> None:
         super().__init__(lab, text)
         self._name = lab.state.name
+        self._waivers: Collection[Waiver] = ()
         self._recorded = egress_settings.load(lab.layout)
         self._way_out = egress.plan(self.wanted, self._recorded.variables, open_by_default=lab.state.open_by_default)
         self.applied = replace(self.applied, nodes=tuple(node for node in self.applied.nodes if node.name in dict(lab.state.nodes)))
@@ -75,11 +79,25 @@ class WholeLabSite(LabSite):
         others = [planned for planned in changes if planned.change.path != "lab.egress"]
         return [*others, PlannedChange(Change("lab.egress", *states), ApplyMethod.PORTS, advice)]
 
+    async def plan_machines(
+        self, client: Client, stored: ClusterConfig, changes: Sequence[PlannedChange], waivers: Collection[Waiver]
+    ) -> Sequence[PlanStep]:
+        """Return the nodes and hosts that come and go."""
+        self._waivers = waivers
+        coming, going = self._members(changes)
+        steps = [PlanStep(f"{'node' if node.roles else 'host'} {node.name}", "add", Method.CREATE) for node in coming]
+        if not going:
+            return steps
+        placement = await read_placement(client, going)
+        for node in coming:
+            if node.roles:
+                placement.expect(node.name, node.labels)
+        staying = [*coming, *(node for node in self.lab.config.lab.nodes if node.name not in going)]
+        return [*steps, *(add_remove_node.plan_removal(self.lab, node, placement, staying, waivers) for node in going)]
+
     def steps_before(self, changes: Sequence[PlannedChange], timeout: float) -> list[Step]:
         """Add nodes first: they take the pods of those that go."""
-        names = {change_plan.node_of(planned.change) for planned in changes if planned.method is ApplyMethod.MEMBER}
-        coming = [node for node in self.wanted.lab.nodes if node.name in names]
-        going = sorted(names - {node.name for node in coming})
+        coming, going = self._members(changes)
         return [
             Step("", partial(late_ceph.provide, self._name, self.wanted.storage, timeout)),
             *(Step(f"adding {node.name}", partial(add_remove_node.add, self._name, node, timeout)) for node in coming),
@@ -94,13 +112,15 @@ class WholeLabSite(LabSite):
             node_overrides.save(self.lab.layout, node_overrides.load(self.lab.layout).beside(self.wanted.lab.nodes))
             await asyncio.to_thread(lab_lifecycle.publish_ports, find_lab(self._name))
 
+    def _members(self, changes: Sequence[PlannedChange]) -> tuple[list[LabNode], list[str]]:
+        """Return the nodes that come, and the names of those that go."""
+        names = {change_plan.node_of(planned.change) for planned in changes if planned.method is ApplyMethod.MEMBER}
+        coming = [node for node in self.wanted.lab.nodes if node.name in names]
+        return coming, sorted(names - {node.name for node in coming})
+
     async def _remove(self, node: str, timeout: float) -> None:
-        try:
-            await add_remove_node.remove(self._name, node, timeout)
-        except (DrainRefused, LabError) as refusal:
-            # The --force of `apply` only restarts pods; it must never cost a node's data.
-            refusal.args = (str(refusal).replace("--force removes", f"`moorings node remove {self._name}/{node} --force` removes"),)
-            raise
+        """The step was shown as a part of the whole plan."""
+        await add_remove_node.remove(self._name, node, timeout, review=Review(write=lambda text: None), waivers=self._waivers)
 
     async def _change_way_out(self, timeout: float) -> None:
         with locked(self._name):

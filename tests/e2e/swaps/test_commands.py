@@ -1,5 +1,6 @@
 """`swap`, `apply`, `diff` and `up -f` on a lab: interrupted, repeated, refused, and with nodes that are off or do not come back."""
 
+import json
 import signal
 import subprocess
 import sys
@@ -57,10 +58,11 @@ def test_parameters_change_one_by_one_and_the_file_takes_them_back(own, file):
 
     own.kubectl("label", "node", "node-1", "zone=b", "--overwrite")
     own.delete("storageclass", "local")
-    assert own.moorings("diff", file(), check=False).stdout.splitlines() == [
-        "network.parameters.port: 4790 -> nothing",
-        "lab.nodes[node-1].labels.zone: b -> a",
-        "storage[local]: StorageClass local is missing",
+    steps = json.loads(own.moorings("diff", file(), "-o", "json", check=False).stdout)["steps"]
+    assert [(step["subject"], step["change"], step["notes"][:1]) for step in steps] == [
+        ("network", "reconfigure vxlan", ["network.parameters.port: 4790 -> nothing"]),
+        ("lab.nodes[node-1].labels.zone", "b -> a", []),
+        ("storage[local]", "confirm image", ["StorageClass local is missing"]),
     ]
     own.moorings("apply", file())
     assert own.moorings("diff", file()).stdout == ""

@@ -13,6 +13,7 @@ from moorings_core.operations.clusters.cluster_text import ClusterFile
 from moorings_core.operations.clusters.errors import Refused, StepFailed
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.provisioning import CloudResource, ClusterSettings, Machine, MachineState, ZoneExhausted
+from moorings_core.terminal.plan_review import Review
 
 FILE = ClusterFile.load(
     Path("gce.yaml"),
@@ -106,7 +107,7 @@ async def create():
 
 async def delete(confirm=lambda: None):
     lines = []
-    await deletion.delete(FILE, lines.append, confirm, delete_data=False, dry_run=False)
+    await deletion.delete(FILE, Review(write=lines.append), confirm, delete_data=False)
     return "\n".join(lines)
 
 

@@ -5,10 +5,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from moorings_core.component_helpers.node_removal import Placement
 from moorings_core.operations.clusters.errors import Refused
 from moorings_core.operations.clusters.pools import plan_pools
 from moorings_core.ports.machines import PoolConfig
 from moorings_core.ports.provisioning import Machine, MachineState
+from moorings_testing import claim, node, volume
 
 ZONES = ("a", "b", "c")
 WEB = PoolConfig("web", zones=ZONES)
@@ -57,3 +59,19 @@ def test_a_plan_that_is_followed_halfway_leaves_its_remainder(zones, count, done
     if not zones:
         sizes = Counter(dict.fromkeys(ZONES, 0)) | Counter(entry.zone for entry in created)
         assert max(sizes[zone] for zone in ZONES) - min(sizes[zone] for zone in ZONES) <= 1
+
+
+def surplus(nodes, volumes=()):
+    machines = [machine(1, "a"), machine(2, "b")]
+    return [gone.name for gone in plan_pools("shop", [replace(WEB, count=1)], machines, (), Placement(nodes, (), volumes)).surplus]
+
+
+def test_a_crashed_machine_goes_before_a_healthy_one():
+    assert surplus([node("shop-web-1"), node("shop-web-2")]) == ["shop-web-2"]
+    assert surplus([node("shop-web-1", ready=False), node("shop-web-2")]) == ["shop-web-1"]
+
+
+def test_the_last_machine_in_the_zone_of_a_disk_stays_if_another_can_go():
+    affinity = {"required": {"nodeSelectorTerms": [{"matchExpressions": [{"key": "zone", "operator": "In", "values": ["b"]}]}]}}
+    nodes = [node("shop-web-1", labels={"zone": "a"}), node("shop-web-2", labels={"zone": "b"})]
+    assert surplus(nodes, [volume(claim=claim(), nodeAffinity=affinity)]) == ["shop-web-1"]

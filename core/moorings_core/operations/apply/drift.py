@@ -12,7 +12,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
-from moorings_core.swaps.backend_swap import Phase, phase_of, section_of, status_of
+from moorings_core.swaps.backend_swap import Phase, last_effective, phase_of
 from moorings_core.swaps.choice import Section
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.storage.drift import differences
@@ -25,8 +25,9 @@ SHOWN_BACKENDS = {"network": "moorings.dev/network-sends", "services": "moorings
 
 
 class Drift(NamedTuple):
-    """A line of the plan. section: what a swap has to repair."""
+    """What differs, and how. section: what a swap has to repair."""
 
+    subject: str
     text: str
     method: ApplyMethod
     section: Section | None = None
@@ -39,16 +40,14 @@ def of_processes(processes: Sequence[Process]) -> Iterator[Drift]:
         for path in process.outdated:
             titles[path, ApplyMethod.SERVER if process.is_server else ApplyMethod.AGENTS].append(process.title)
     for (path, method), names in titles.items():
-        yield Drift(f"{path}: the stored value is not in use on {some(names)}", method)
+        yield Drift(path, f"the stored value is not in use on {some(names)}", method)
 
 
 def of_swaps(swaps: Sequence[Object]) -> Iterator[Drift]:
     """Yield the sections with a swap that still runs, or that has failed and was not followed by a complete one. Pure."""
-    effective = [swap for swap in swaps if not swap["spec"].get("dryRun") and phase_of(swap) not in (Phase.REFUSED, Phase.ROLLED_BACK)]
-    effective.sort(key=lambda swap: status_of(swap).get("position", float("inf")))
-    for section, swap in {section_of(swap["spec"]): swap for swap in effective}.items():
+    for section, swap in last_effective(swaps).items():
         if phase_of(swap) is not Phase.COMPLETED:
-            yield Drift(f"{section}: backendswap/{swap['metadata']['name']} is {phase_of(swap)}", ApplyMethod.SWAP, section)
+            yield Drift(str(section), f"backendswap/{swap['metadata']['name']} is {phase_of(swap)}", ApplyMethod.SWAP, section)
 
 
 async def of_nodes(client: Client, stored: ClusterConfig) -> list[Drift]:
@@ -59,14 +58,14 @@ async def of_nodes(client: Client, stored: ClusterConfig) -> list[Drift]:
         backend = getattr(stored, port).backend
         names = [node["name"] for node in nodes if ((node.get("annotations") or {}).get(key) or backend) != backend]
         if names and backend not in ("external", "none"):
-            drifts.append(Drift(f"{port}.backend: {backend} is not in use on {some(names)}", ApplyMethod.SWAP, Section(port)))
+            drifts.append(Drift(port, f"{backend} is not in use on {some(names)}", ApplyMethod.SWAP, Section(port)))
     return drifts
 
 
 async def of_storage(client: Client, stored: ClusterConfig, wanted: ClusterConfig) -> list[Drift]:
     """Return how the classes and volumes of unchanged entries differ from them. Raises ApiError."""
     return [
-        Drift(f"storage[{entry.name}]: {line}", ApplyMethod.SWAP, Section("storage", entry.name))
+        Drift(f"storage[{entry.name}]", line, ApplyMethod.SWAP, Section("storage", entry.name))
         for entry in wanted.storage
         if entry in stored.storage
         for line in await differences(client, entry)

@@ -1,126 +1,104 @@
-"""Follows a plan: checks all of it, then makes one step after the other, and says how far it has come."""
+"""Follows a plan that was accepted: makes one step after the other, and says how far it has come."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import replace
 from functools import partial
 
+from moorings_core.client.health import HealthCheck
 from moorings_core.operations import swapping
 from moorings_core.operations.admin_client import connected
 from moorings_core.operations.swapping import Say
 from moorings_core.ports.client import Client
+from moorings_core.ports.errors import MooringsError
 from moorings_core.restarts.settings import is_within
-from moorings_core.swaps.backend_swap import Options, Phase, Spec, Status
+from moorings_core.swaps.backend_swap import Phase, Status
 from moorings_core.swaps.choice import Section
 from moorings_core.swaps.node_barrier import some
-from moorings_core.swaps.requests import SwapRefused, SwapTimeout
 from moorings_core.swaps.storage.drift import moves_have_begun
+from moorings_core.terminal.plan_review import Review
+from moorings_core.terminal.plans import Plan, PlanStep
 from moorings_core.terminal.progress import say
 
-from .change_plan import ApplyMethod, NotChangeable, swapped_section
+from .change_plan import ApplyMethod, swapped_section
+from .differences import Differences
 from .file_update import store_file
-from .plan import Plan, make_plan
+from .options import ApplyOptions
+from .plan import propose
 from .processes import Process, find_process
-from .rolling_restart import RestartFailed, RestartTimeout, RollingRestart
+from .rolling_restart import RollingRestart
 from .site import Site, Step
 
+SIMULATION = ("lab.simulated", "lab.simulation")
 ON_HOSTS = {
     ApplyMethod.SERVER: "copy this file to every server's --config, and restart the servers",
     ApplyMethod.AGENTS: "restart the agents one after the other; pods keep running",
 }
 
 
-@dataclass(frozen=True, slots=True)
-class ApplyOptions:
-    """timeout: of each step, in seconds; spec: the options of storage swaps; wait: until their volumes have moved."""
+async def apply(site: Site, options: ApplyOptions, review: Review) -> None:
+    """Make a cluster what its site's file says. Raises MooringsError."""
+    is_partial = bool(site.preparation) or not site.has_api
+    plan, differences = await propose(site, options, checked=options.dry_run or not is_partial)
+    if not replace(review, dry_run=options.dry_run).accepts(plan):
+        return
+    await site.prepare()
+    if is_partial:
+        rest, differences = await propose(site, options, checked=True)
+        _review_news(review, plan, rest)
+    if differences is None:
+        raise MooringsError("the server has stopped again: read its log, and repeat this command")
+    await connected(site.kubeconfig, lambda client: _run_steps(Execution(client, site, differences, options, review.report).steps()))
 
-    timeout: float
-    spec: Options = field(default_factory=Options)
-    wait: bool = False
-    dry_run: bool = False
-    restart: bool = True
-    """False: settings are only stored, and a later apply restarts the processes"""
 
+def _review_news(review: Review, accepted: Plan, rest: Plan) -> None:
+    """The user has agreed only to what could be known before the preparation."""
+    subjects = {step.subject for step in accepted.steps}
+    losses = accepted.losses
 
-async def apply(site: Site, options: ApplyOptions, show: Say) -> None:
-    """Make a cluster what its site's file says. show: gets the plan and what is left to the user. Raises MooringsError."""
+    def is_new(step: PlanStep) -> bool:
+        return step.subject not in subjects or any(loss not in losses for loss in step.losses)
 
-    async def work(client: Client) -> None:
-        plan = await make_plan(client, site)
-        show(str(plan))
-        execution = Execution(client, site, plan, options, show)
-        await execution.check()
-        if not options.dry_run:
-            await _run_steps(execution.steps())
-
-    await connected(site.kubeconfig, work)
+    if steps := [step for step in rest.steps if step.obstacles or is_new(step)]:
+        review = replace(review, output="text", write=say)
+        review.show(replace(rest, steps=steps))
+        review.require_consent(replace(rest, steps=steps), "the machines were prepared, and nothing else was changed")
 
 
 class Execution:
-    """The checks and the steps of one plan."""
+    """The steps that remove some differences."""
 
-    def __init__(self, client: Client, site: Site, plan: Plan, options: ApplyOptions, show: Say) -> None:
+    def __init__(self, client: Client, site: Site, differences: Differences, options: ApplyOptions, show: Say) -> None:
         self._client = client
         self._site = site
-        self._plan = plan
+        self._differences = differences
         self._options = options
         self._show = show
         self._restarts = RollingRestart(client, options.timeout, say)
-        self._has_restarts = bool(plan.lines(ApplyMethod.SERVER, ApplyMethod.AGENTS))
-
-    async def check(self) -> None:
-        """Have the cluster check every swap and every setting. Changes nothing. Raises MooringsError."""
-        if self._plan.lines(ApplyMethod.NEVER):
-            raise NotChangeable("this file can't be applied to the cluster; nothing was changed")
-        if self._has_restarts:
-            try:
-                await self._restarts.check(self._plan.text)
-            except (RestartFailed, RestartTimeout) as error:
-                raise type(error)(f"{error}; nothing was changed") from None
-        for section in self._plan.sections:
-            if self._spec(section) in self._plan.running:
-                continue  # it checks itself, and a dry run would queue behind it
-            try:
-                status = await swapping.check(self._client, self._spec(section), say)
-            except (SwapRefused, SwapTimeout) as error:
-                raise type(error)(f"{section}: {error}") from None
-            if notes := status.get("notes"):
-                self._show("\n  ".join((f"{section}:", *notes)))
+        self._health = HealthCheck(client, options.timeout, options.waivers, say)
 
     def steps(self) -> list[Step]:
         """Return the steps in their order."""
-        plan = self._plan
-        swaps = {section: Step(str(section), partial(self._swap, section)) for section in plan.sections}
-        steps = self._site.steps_before(plan.changes, self._options.timeout)
+        differences = self._differences
+        swaps = {section: Step(str(section), partial(self._swap, section)) for section in differences.sections}
+        steps = self._site.steps_before(differences.changes, self._options.timeout)
         steps += [step for section, step in swaps.items() if section.port != "storage"]
-        if any(swapped_section(step.change.path) is None for step in plan.changes):
-            steps.append(Step("the stored settings", partial(store_file, self._client, plan.text)))
-        if self._has_restarts:
+        if any(swapped_section(step.change.path) is None for step in differences.changes):
+            steps.append(Step("the stored settings", partial(store_file, self._client, differences.text)))
+        if differences.needs(ApplyMethod.SERVER, ApplyMethod.AGENTS):
             steps.append(Step("restarts", self._restart_all))
         steps += [step for section, step in swaps.items() if section.port == "storage"]
-        return steps + self._site.steps_after(self._client, plan.changes, self._options.timeout)
-
-    def _spec(self, section: Section) -> Spec:
-        choice = section.read(self._plan.text)
-        spec = Spec(port=section.port, timeoutSeconds=self._options.timeout)
-        if not choice.backend:
-            return spec | {"name": section.name, "options": {"remove": True}}
-        spec |= {"backend": choice.backend, "parameters": choice.parameters, "settings": choice.settings, "replace": True}
-        if section.port == "storage":
-            spec |= {"name": section.name, "options": self._options.spec}
-        if section.port == "cloud":
-            drain = self._site.drain_seconds
-            spec |= {"options": {"drainSeconds": drain}, "timeoutSeconds": self._options.timeout + drain}
-        return spec
+        return steps + self._site.steps_after(self._client, differences.changes, self._options.timeout)
 
     async def _swap(self, section: Section) -> str | None:
         def may_go_on_alone(status: Status) -> bool:
             is_queued = status.get("phase") == Phase.PENDING and bool(status.get("waitingFor"))
             return section.port == "storage" and not self._options.wait and (is_queued or moves_have_begun(status))
 
-        status = await swapping.follow(self._client, self._spec(section), say, may_go_on_alone)
+        spec = self._options.swap_spec(section, self._differences.text, self._site.drain_seconds)
+        status = await swapping.follow(self._client, spec, say, may_go_on_alone)
         if status["phase"] != Phase.COMPLETED:
             say("the volumes move while their pods run: `moorings volume moves` shows their progress")
             return "going on in the cluster"
@@ -131,9 +109,11 @@ class Execution:
             return "left for a later apply"
         say("restarts:")
         unsettled = await self._restarts.take_over()
-        processes = await self._restarts.check(self._plan.text)
+        processes = await self._restarts.check(self._differences.text)
         # Processes that report nothing are taken to lack what the others lack.
-        changed = {step.change.path for step in self._plan.changes} | {path for process in processes for path in process.outdated}
+        changed = {step.change.path for step in self._differences.changes} | {path for process in processes for path in process.outdated}
+        if not any(is_within(path, SIMULATION) for path in changed):  # these remove nodes and fail pods on purpose
+            await self._health.record()
         left: list[Process] = []
         for process in sorted(processes, key=lambda process: process.id != unsettled):  # one that may be broken is repaired first
             # The node may have been switched off or restarted while others had their turn.
@@ -150,6 +130,7 @@ class Execution:
         paths = [path for path in changed if is_within(path, process.sections)]
         if process.outdated:
             await self._restarts.restart(process)
+            await self._health.confirm(f"the restart of {process.title}")
         if not paths:
             return True
         if not process.is_running:

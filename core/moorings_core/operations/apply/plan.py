@@ -1,94 +1,125 @@
-"""What has to happen for a running cluster to match a cluster file. Only reads."""
+"""The plan of `moorings apply` and `moorings diff`, for labs, hosts and clouds."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import replace
+from typing import NamedTuple
 
-from moorings_core.client.cluster_passwords import read_passwords
-from moorings_core.client.resources import BACKEND_SWAPS, CONFIG_MAPS
-from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
-from moorings_core.config.passwords import insert_passwords
-from moorings_core.ports.client import Client
-from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object
-from moorings_core.restarts.messages import restart_of
-from moorings_core.restarts.settings import config_of
-from moorings_core.swaps.backend_swap import Spec, phase_of
+from moorings_core.client.http import HttpClient
+from moorings_core.config.parameters import is_routed_outside
+from moorings_core.operations import swap_planning
+from moorings_core.operations.admin_client import connected
+from moorings_core.ports.losses import LossKind, Waiver
 from moorings_core.swaps.choice import Section
+from moorings_core.terminal.plans import Method, Plan, PlanStep
+from moorings_core.terminal.progress import say
 
-from . import drift
-from .change_plan import ApplyMethod, PlannedChange, swapped_section
-from .drift import Drift
-from .processes import list_processes
+from .change_plan import ApplyMethod, NotChangeable, PlannedChange, swapped_section
+from .differences import Differences, find_differences
+from .options import ApplyOptions
+from .rolling_restart import RestartFailed, RestartTimeout, RollingRestart
+from .setting_losses import restart_losses, setting_losses
 from .site import Site
 
 UNCHANGED = "the cluster already matches the file"
-LIVE = (ApplyMethod.OBJECT, ApplyMethod.SWAP, ApplyMethod.PORTS)
-HEADINGS = (
-    (LIVE, "changes live"),
-    ((ApplyMethod.MEMBER,), "adds nodes, or drains and removes them"),
-    ((ApplyMethod.SERVER,), "restarts the server, which takes a second"),
-    ((ApplyMethod.AGENTS,), "restarts the agents one after the other; pods keep running"),
-    ((ApplyMethod.NODE,), "changes when the node starts next"),
-    ((ApplyMethod.NEVER,), "can't change"),
-)
+METHODS = {
+    ApplyMethod.SERVER: Method.RESTART,
+    ApplyMethod.AGENTS: Method.RESTART,
+    ApplyMethod.NODE: Method.LATER,
+    ApplyMethod.NEVER: Method.REFUSED,
+}
+SCOPES = {ApplyMethod.SERVER: "servers", ApplyMethod.AGENTS: "agents"}
+NO_SERVER = PlanStep("other sections", "compared once the server runs", Method.LATER)
 
 
-@dataclass(frozen=True, slots=True)
-class Plan:
-    """text: the file to store. sections: those to swap, in order. running: the swaps that have not ended."""
+class Proposal(NamedTuple):
+    """A plan, and the differences that it stands for. These are unknown while no server runs."""
 
-    text: str
-    changes: Sequence[PlannedChange]
-    drifts: Sequence[Drift]
-    sections: Sequence[Section]
-    running: Sequence[Spec]
-
-    def lines(self, *methods: ApplyMethod) -> list[str]:
-        """Return the differences that are applied in one of these ways."""
-        changes = [str(change) for change in self.changes if change.method in methods]
-        return [*changes, *(difference.text for difference in self.drifts if difference.method in methods)]
-
-    def __str__(self) -> str:
-        groups = ["\n  ".join((f"{heading}:", *lines)) for methods, heading in HEADINGS if (lines := self.lines(*methods))]
-        return "\n".join(groups) or UNCHANGED
+    plan: Plan
+    differences: Differences | None
 
 
-async def make_plan(client: Client, site: Site) -> Plan:
-    """Compare a site's file with its cluster. Raises ApiError, ConfigError."""
-    swaps = await _list_swaps(client)  # before the file: a swap that ends in between is then seen in one of the two
-    config_map = await client.get(CONFIG_MAPS, NAME, NAMESPACE)
-    stored_text = insert_passwords((config_map.get("data") or {}).get(FILE, ""), await read_passwords(client))
-    stored = config_of(stored_text)
-    text = site.text_beside(stored_text)
-    wanted = config_of(text)
-    changes = await site.changes(client, stored, wanted)
-    drifts = [
-        *drift.of_swaps(swaps),
-        *await drift.of_nodes(client, stored),
-        *await drift.of_storage(client, stored, wanted),
-        *drift.of_processes(await list_processes(client)),
-    ]
-    if request := restart_of(config_map):
-        method = ApplyMethod.AGENTS if request.process.startswith("node/") else ApplyMethod.SERVER
-        drifts.append(Drift(f"the restart of {request.title} is not confirmed yet", method))
-    sections = {swapped_section(step.change.path) for step in changes} | {difference.section for difference in drifts}
-    running = [swap["spec"] for swap in swaps if not phase_of(swap).is_final]
-    return Plan(text, changes, drifts, sorted(filter(None, sections), key=lambda section: _rank(section, wanted)), running)
+async def propose(site: Site, options: ApplyOptions, *, checked: bool) -> Proposal:
+    """Compare a site's file with its cluster. Raises MooringsError.
+
+    checked: the servers and nodes also try the new backends and settings, which takes the rights for a change. Otherwise it only reads.
+    """
+    if not site.has_api:
+        return Proposal(Plan(site.title, [*site.preparation, NO_SERVER]), None)
+
+    async def work(client: HttpClient) -> Proposal:
+        differences = await find_differences(client, site)
+        planner = _Planner(client, site, differences, options, checked=checked and not differences.needs(ApplyMethod.NEVER))
+        return Proposal(Plan(site.title, await planner.steps(), client.credentials.server, UNCHANGED), differences)
+
+    return await connected(site.kubeconfig, work)
 
 
-def _rank(section: Section, wanted: ClusterConfig) -> tuple[int, int, str]:
-    """A cloud comes before the network and the gateway, which may need it, and goes after them. Storage, which is slow, is last."""
-    users = ["network", "services", "dns", "gateway"]
-    ports = ["store", *([*users, "cloud"] if wanted.cloud.backend == "none" else ["cloud", *users]), "storage"]
-    classes = [*(entry.name for entry in wanted.storage), section.name]  # removals follow the classes that replace them
-    return ports.index(section.port), classes.index(section.name), section.name
+def field_step(planned: PlannedChange) -> PlanStep:
+    """Return the step for one field, without what only the cluster can tell. Pure."""
+    change = planned.change
+    step = PlanStep(change.path, change.values, METHODS.get(planned.method, Method.LIVE), SCOPES.get(planned.method, ""))
+    if planned.method is ApplyMethod.NEVER:
+        return replace(step, refusals=[planned.advice], error=NotChangeable)
+    return replace(step, notes=[planned.advice]) if planned.advice else step
 
 
-async def _list_swaps(client: Client) -> Sequence[Object]:
-    try:
-        return (await client.list(BACKEND_SWAPS)).items
-    except NotFound:  # a server of an earlier release
-        return ()
+class _Planner:
+    def __init__(self, client: HttpClient, site: Site, differences: Differences, options: ApplyOptions, *, checked: bool) -> None:
+        self._client = client
+        self._site = site
+        self._differences = differences
+        self._options = options
+        self._checked = checked
+
+    async def steps(self) -> list[PlanStep]:
+        sections = self._differences.sections
+        return [
+            *self._site.preparation,
+            *await self._site.plan_machines(self._client, self._differences.stored, self._differences.changes, self._options.waivers),
+            *[await self._swap(section) for section in sections if section.port != "storage"],
+            *await self._with_restarts(await self._settings()),
+            *[await self._swap(section) for section in sections if section.port == "storage"],
+        ]
+
+    async def _swap(self, section: Section) -> PlanStep:
+        differences = self._differences
+        options = self._options
+        # The network is swapped before a cloud goes, but all checks see the cluster as it is now.
+        needs_no_routes = differences.precedes(Section("network"), section) and not is_routed_outside(differences.wanted.network)
+        spares_routes = section.port == "cloud" and needs_no_routes
+        if spares_routes:
+            options = replace(options, waivers=options.waivers | {Waiver.ALLOW_STRANDING})
+        spec = options.swap_spec(section, differences.text, self._site.drain_seconds)
+        is_running = spec in differences.running  # it has checked itself, and a dry run would queue behind it
+        step = await swap_planning.plan_swap(self._client, spec, differences.stored_text, checked=self._checked and not is_running)
+        if spares_routes:
+            step = replace(step, losses=[loss for loss in step.losses if loss.kind is not LossKind.ROUTE])
+        return replace(step, notes=[*(drift.text for drift in differences.drifts if drift.section == section), *step.notes])
+
+    async def _settings(self) -> list[PlanStep]:
+        differences = self._differences
+        steps = []
+        for planned in differences.changes:
+            if planned.method is not ApplyMethod.MEMBER and swapped_section(planned.change.path) is None:
+                losses = await setting_losses(self._client, planned.change, differences.stored, differences.wanted)
+                steps.append(replace(field_step(planned), losses=losses, waivers=self._options.waivers))
+        drifts = [drift for drift in differences.drifts if drift.section is None]
+        return [*steps, *(PlanStep(drift.subject, drift.text, Method.RESTART, SCOPES[drift.method]) for drift in drifts)]
+
+    async def _with_restarts(self, steps: Sequence[PlanStep]) -> list[PlanStep]:
+        """Add what concerns the restarts as a whole."""
+        if all(step.method is not Method.RESTART for step in steps):
+            return list(steps)
+        whole = PlanStep("restarts", "with the new settings", Method.RESTART, waivers=self._options.waivers)
+        if not self._options.restart:
+            steps = [replace(step, method=Method.LATER) if step.method is Method.RESTART else step for step in steps]
+        elif self._differences.restarts_servers:
+            whole = replace(whole, losses=restart_losses(self._differences.wanted))
+        if self._checked:
+            try:
+                await RollingRestart(self._client, self._options.timeout, say).check(self._differences.text)
+            except (RestartFailed, RestartTimeout) as error:
+                whole = replace(whole, refusals=[str(error)], error=type(error))
+        return [*steps, whole] if whole.losses or whole.refusals else list(steps)

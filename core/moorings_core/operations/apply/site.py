@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -10,7 +10,9 @@ from moorings_core.config.validation import validate
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
-from moorings_core.restarts.settings import settings_of, with_settings
+from moorings_core.ports.losses import Waiver
+from moorings_core.restarts.settings import config_of, settings_of, with_settings
+from moorings_core.terminal.plans import Method, PlanStep
 
 from . import change_plan
 from .change_plan import PlannedChange
@@ -43,10 +45,31 @@ class Site:
 
     drain_seconds = 30.0
     """How long Services keep the addresses of the previous cloud"""
+    has_api = True
+    """False while `prepare` has yet to start the server"""
+    preparation: Sequence[PlanStep] = ()
+    """What `prepare` adds. The servers and nodes check the rest of the plan afterwards, since they may need that"""
 
     def __init__(self, kubeconfig: Path, text: str) -> None:
         self.kubeconfig = kubeconfig
         self.text = text
+
+    @property
+    def title(self) -> str:
+        """The target of its plans."""
+        return f"cluster {config_of(self.text).name}"
+
+    async def prepare(self) -> None:
+        """Carry out the preparation."""
+
+    async def plan_machines(
+        self, client: Client, stored: ClusterConfig, changes: Sequence[PlannedChange], waivers: Collection[Waiver]
+    ) -> Sequence[PlanStep]:
+        """Return the steps for machines. The API alone can't change any."""
+        wanted = config_of(self.text).machines
+        if not (wanted.hosts or wanted.pools) or (wanted.hosts, wanted.pools) == (stored.machines.hosts, stored.machines.pools):
+            return []
+        return [PlanStep("machines", "differ from the file", Method.LATER, notes=["only `apply` without --kubeconfig changes them"])]
 
     def text_beside(self, stored: str) -> str:
         """Return the file to store. Its `lab` is ignored: it would give hosts a lab's timers and its open Pod Security.

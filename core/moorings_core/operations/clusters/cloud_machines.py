@@ -13,8 +13,9 @@ from pathlib import Path
 from typing import TypeVar
 
 from moorings_core import atomic_files
+from moorings_core.component_helpers.node_removal import Placement
 from moorings_core.config import backends
-from moorings_core.ports.machines import POOL_LABEL, SERVER, SPOT_LABEL
+from moorings_core.ports.machines import SERVER
 from moorings_core.ports.provisioning import (
     DEFAULT_USER,
     ClusterSettings,
@@ -31,7 +32,7 @@ from .errors import Refused, StepFailed
 from .hosts import Target
 from .local_files import LocalFiles, public_key
 from .parallel import for_all
-from .pools import Launch, PoolPlan, plan_pools
+from .pools import Launch, PoolPlan, labels_of_pool, plan_pools
 from .ssh import Connection, ScriptFailed, SshClient, Unreachable, path_option
 
 T = TypeVar("T")
@@ -71,12 +72,14 @@ class CloudMachines:
         self.provisioner = self._backend.create(ProvisioningContext(file.config, self.uid, self._user))
         self.machines = {machine.name: machine for machine in self.provisioner.machines()}
         self._launched: set[str] = set()
+        self.placement = Placement((), (), ())
+        """Decides which machines of a shrinking pool go"""
 
     def plan(self) -> PoolPlan:
         """Blocks. Raises MooringsError."""
         config = self._file.config
         zones = () if all(pool.zones for pool in config.machines.pools) else self.provisioner.default_zones()
-        return plan_pools(config.name, config.machines.pools, list(self.machines.values()), zones)
+        return plan_pools(config.name, config.machines.pools, list(self.machines.values()), zones, self.placement)
 
     def require_key(self) -> None:
         """Raise Refused if there are machines, and the key that they accept is not here."""
@@ -113,7 +116,7 @@ class CloudMachines:
     def target(self, machine: Machine) -> Target:
         """Return a machine of one of the file's pools as a host."""
         pool = next(pool for pool in self._file.config.machines.pools if pool.name == machine.pool)
-        labels = {**pool.labels, POOL_LABEL: pool.name, **({SPOT_LABEL: "true"} if pool.spot else {})}
+        labels = labels_of_pool(pool)
         address = machine.external_address or machine.internal_address
         return Target(address, machine.name, pool.roles, (machine.internal_address,), labels, pool.taints, pool.name, machine.provider_id)
 

@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 
 from moorings_core.operations.swapping import Say
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.machines import SERVER
+from moorings_core.terminal.plan_review import Review
+from moorings_core.terminal.plans import Method, Plan, PlanStep
 from moorings_core.terminal.progress import say, step
 
 from . import host_setup
 from .cloud_machines import CloudMachines, in_thread
 from .cluster_text import ClusterFile
+from .deletion_losses import objects_step
 from .errors import Refused, StepFailed, listing
 from .hosts import Host, Target, by_name, servers_of
 from .inventory import read_inventory
@@ -23,30 +26,37 @@ from .session import Options, Session, Survey, open_session
 
 Confirm = Callable[[], None]
 """Returns if the user agrees, and raises otherwise"""
+Proceed = Callable[[Sequence[PlanStep]], Awaitable[bool]]
+"""Shows the plan, and returns whether to carry it out"""
+DATA_KINDS = ("disk", "volume", "snapshot")
 API_SECONDS = 15.0
 
 
-async def delete(file: ClusterFile, show: Say, confirm: Confirm, *, delete_data: bool, dry_run: bool) -> None:
+async def delete(file: ClusterFile, review: Review, confirm: Confirm, *, delete_data: bool) -> None:
     """Delete a cluster, or what is left of it. delete_data: also its volumes, or its disks in the cloud. Raises MooringsError."""
-    async with open_session(file, Options(timeout=API_SECONDS, dry_run=dry_run)) as session:
+    async with open_session(file, Options(timeout=API_SECONDS, dry_run=review.dry_run)) as session:
 
-        def proceed(lines: Sequence[str]) -> bool:
-            data = "the data of all volumes is deleted" if delete_data else "the data of volumes is kept (--delete-data deletes it)"
-            show(listing(f"deletes the cluster {file.config.name} ({session.uid})", [*lines, data]))
-            if not dry_run:
+        async def proceed(steps: Sequence[PlanStep]) -> bool:
+            if steps:
+                kubeconfig = session.files.kubeconfig
+                steps = [
+                    await objects_step(kubeconfig, session.uid, deletes_data=delete_data, deletes_machines=bool(session.cloud)),
+                    *steps,
+                ]
+            review.show(Plan(f"cluster {file.config.name}", steps, unchanged=""))
+            if steps and not review.dry_run:
                 confirm()
-            return not dry_run
+            return not review.dry_run
 
         if session.cloud:
-            await _delete_in_cloud(session, session.cloud, show, proceed, delete_disks=delete_data)
+            await _delete_in_cloud(session, session.cloud, review.report, proceed, delete_disks=delete_data)
         else:
-            await _delete_on_hosts(session, show, proceed, delete_data=delete_data)
+            await _delete_on_hosts(session, review.report, proceed, delete_data=delete_data)
 
 
-async def _delete_in_cloud(
-    session: Session, cloud: CloudMachines, show: Say, proceed: Callable[[Sequence[str]], bool], *, delete_disks: bool
-) -> None:
+async def _delete_in_cloud(session: Session, cloud: CloudMachines, show: Say, proceed: Proceed, *, delete_disks: bool) -> None:
     if not cloud.exists:
+        await proceed([])
         show(f"the cloud has no cluster {session.config.name}; data disks that an earlier deletion has kept may remain")
         for directory in directories_of(session.config.name):
             show(
@@ -55,7 +65,11 @@ async def _delete_in_cloud(
         return
     machines = sorted(cloud.machines.values(), key=lambda machine: machine.name)
     resources = await in_thread(cloud.provisioner.resources)
-    if not proceed([*(f"machine {machine.name} ({machine.zone})" for machine in machines), *map(str, resources)]):
+    steps = [PlanStep(f"machine {machine.name}", machine.zone, Method.DELETE) for machine in machines]
+    for resource in resources:
+        is_kept = resource.kind in DATA_KINDS and not delete_disks
+        steps.append(PlanStep(f"{resource.kind} {resource.name}", resource.detail, Method.KEEP if is_kept else Method.DELETE))
+    if not await proceed(steps or [PlanStep("leftovers", "of an earlier deletion", Method.DELETE)]):
         return
     await cloud.delete("deleting servers", [machine for machine in machines if SERVER in machine.roles])
     # Listed again: a server may have replaced a machine meanwhile.
@@ -70,7 +84,7 @@ async def _delete_in_cloud(
     show(listing(heading, map(str, left)) if left else "nothing of the cluster is left in the cloud")
 
 
-async def _delete_on_hosts(session: Session, show: Say, proceed: Callable[[Sequence[str]], bool], *, delete_data: bool) -> None:
+async def _delete_on_hosts(session: Session, show: Say, proceed: Proceed, *, delete_data: bool) -> None:
     survey = await session.survey(session.listed_targets())
     if foreign := [f"{host.target.title}: {reason}" for host in survey.hosts if (reason := _foreign(session, host))]:
         raise Refused(listing("nothing was deleted, because the file lists hosts that are not this cluster's", foreign))
@@ -78,8 +92,10 @@ async def _delete_on_hosts(session: Session, show: Say, proceed: Callable[[Seque
     members = [host for host in (*survey.hosts, *unlisted.hosts) if host.facts.membership and host.facts.membership.uid == session.uid]
     unreachable = [f"{target.title}: {reason}" for target, reason in (*survey.unreachable, *unlisted.unreachable)]
     if members:
-        lines = [f"uninstalls moorings from {host.name} ({host.target.address})" for host in members]
-        if not proceed([*lines, *(f"can't reach {line}" for line in unreachable)]):
+        steps = [PlanStep(f"host {host.name}", f"uninstall moorings from {host.target.address}", Method.DELETE) for host in members]
+        if unreachable:
+            steps.append(PlanStep("other hosts", "can't be reached", Method.LATER, notes=unreachable))
+        if not await proceed(steps):
             return
         uninstall = partial(host_setup.uninstall, delete_data=delete_data)
         listed = by_name(survey.hosts)
@@ -88,6 +104,8 @@ async def _delete_on_hosts(session: Session, show: Say, proceed: Callable[[Seque
         session.files.remove()
         await for_all("uninstalling servers", by_name(servers_of(members)), uninstall)
         await for_all("uninstalling nodes", by_name(host for host in members if host.name in listed and not host.is_server), uninstall)
+    else:
+        await proceed([])
     if unreachable:
         raise StepFailed(listing("these hosts may still run moorings: repeat this command when they are back", unreachable))
     show(f"no host has any part of the cluster {session.config.name}")

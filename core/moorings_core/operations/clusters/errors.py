@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from pathlib import Path
 
 from moorings_core.ports.errors import MooringsError
 
@@ -17,6 +18,11 @@ class NotCreated(MooringsError):
     """The cluster of a file does not exist."""
 
     exit_code = 4
+
+    @classmethod
+    def of(cls, name: str, file: Path) -> NotCreated:
+        """Return the error for a cluster and its file."""
+        return cls(f"the cluster {name} does not exist: `moorings cluster create -f {file}` creates it")
 
 
 class StepFailed(MooringsError):

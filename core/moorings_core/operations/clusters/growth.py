@@ -3,17 +3,22 @@
 from __future__ import annotations
 
 import uuid
-from collections.abc import Iterator
+from collections.abc import Sequence
+from functools import partial
 
+from moorings_core.client.drain import read_placement
 from moorings_core.client.http import HttpClient
+from moorings_core.component_helpers.node_removal import Placement
 from moorings_core.config.machines_checks import server_count
-from moorings_core.ports.machines import SERVER
-from moorings_core.ports.provisioning import ClusterSettings
+from moorings_core.ports.machines import NODE, SERVER
+from moorings_core.ports.provisioning import CloudResource, ClusterSettings, ComparesMachines
+from moorings_core.terminal.plans import Method, PlanStep
 from moorings_core.terminal.progress import say, step
+from moorings_core.values.taints import parse_taint
 
 from . import host_setup
 from .api_access import ApiAccess
-from .cloud_machines import in_thread
+from .cloud_machines import CloudMachines, in_thread
 from .cluster_text import completed, has_own_etcd
 from .errors import Refused
 from .etcd import lost_members
@@ -21,12 +26,12 @@ from .host_checks import packages_for
 from .hosts import Host, Target, servers_of
 from .inventory import Entry, read_inventory
 from .nodes import NodeInstaller, entry_of, read_nodes, require_free_names
-from .pools import PoolPlan
+from .pools import Launch, PoolPlan, labels_of_pool
 from .preflight import FIXED_SERVERS
 from .releases import Bundles
 from .restic_files import ResticFiles
 from .servers import install_servers
-from .session import Session
+from .session import Session, Survey
 
 
 class Growth:
@@ -45,7 +50,7 @@ class Growth:
         self.inventory: dict[str, Entry] = {}
         self.api: ApiAccess | None = None
         self.client: HttpClient | None = None
-        self._infrastructure: list[str] = []
+        self._infrastructure: Sequence[CloudResource] = ()
 
     async def inspect(self) -> None:
         """Read the cloud, the hosts and the cluster, and run the preflight. Changes nothing. Raises MooringsError."""
@@ -54,7 +59,7 @@ class Growth:
         if cloud := session.cloud:
             cloud.require_key()
             self.pools = await in_thread(cloud.plan)
-            self._infrastructure = [f"create or correct {resource}" for resource in await in_thread(cloud.provisioner.plan)]
+            self._infrastructure = await in_thread(cloud.provisioner.plan)
             targets = list(map(cloud.target, self.pools.running))
         survey = await session.survey(targets)
         self.hosts = survey.hosts
@@ -63,6 +68,8 @@ class Growth:
         if server := self._running_server():
             self.api, self.client = await session.open_api(server)
             self.inventory = await read_inventory(self.client)
+            if cloud and self.pools.surplus:
+                survey = await self._choose_surplus(cloud, survey)
             require_free_names(self.hosts, await read_nodes(self.client), self.inventory)
         strangers = [(target, reason) for target, reason in survey.unreachable if not self._name_in_inventory(target)]
         session.require_fit((), strangers)
@@ -70,25 +77,74 @@ class Growth:
             self.absent.add(self._name_in_inventory(target))
             say(f"warning: {target.title} is left as it is: {reason}")
 
-    def plan(self) -> Iterator[str]:
-        """Yield what `run` will do."""
+    @property
+    def leaving(self) -> list[str]:
+        """The nodes and machines that the file no longer has. Nodes that were joined by hand are not among them."""
+        staying = {*(host.name for host in self.hosts), *self.absent, *(launch.name for launch in self.pools.launches)}
+        return sorted({*self.inventory, *(machine.name for machine in self.pools.surplus)} - staying)
+
+    async def plan(self) -> list[PlanStep]:
+        """Return what `run` will do. Raises ApiError."""
         config = self._session.config
-        yield from self._infrastructure
-        for launch in self.pools.launches:
-            details = ", ".join(filter(None, (launch.pool.type, launch.zones[0], "spot" * launch.pool.spot)))
-            verb = "start" if launch.existing else "create"
-            yield f"{verb} the machine {launch.name} ({details}) as {' and '.join(launch.pool.roles)}"
+        steps = [PlanStep(f"{item.kind} {item.name}", item.detail, Method.CREATE) for item in self._infrastructure]
+        steps += map(_launch_step, self.pools.launches)
         for host in lost_members(servers_of(self.hosts)) if has_own_etcd(config) else ():
-            yield f"replace the member of etcd on {host.name}, which has no data"
+            steps.append(PlanStep(f"host {host.name}", "replace its member of etcd, which has no data", Method.CREATE))
+        changed = []
         for host in self.hosts:
             if packages := packages_for(config, host):
-                yield f"install on {host.name}: {', '.join(packages)}"
+                steps.append(PlanStep(f"host {host.name}", f"install {', '.join(packages)}", Method.CREATE))
             if missing := [role for role in host.units(config) if role not in host.facts.active or role not in host.facts.finished]:
-                yield f"install and start on {host.name} ({', '.join(host.addresses)}): {', '.join(missing)}"
+                steps.append(PlanStep(f"host {host.name}", f"start {', '.join(missing)} at {', '.join(host.addresses)}", Method.CREATE))
             elif host.is_node and self.inventory.get(host.name) != entry_of(host.target):
-                yield f"update the labels, taints or address of {host.name}"
-        for host in self._restic.lacking(self.hosts):
-            yield f"copy restic to {host.name}"
+                changed.append(host)
+        if changed and self.client:
+            steps += map(partial(self._update_step, await self.placement()), changed)
+        return [*steps, *(PlanStep(f"host {host.name}", "copy restic", Method.CREATE) for host in self._restic.lacking(self.hosts))]
+
+    async def deviations(self) -> list[PlanStep]:
+        """Return the pools whose machines were created with another type, image, disk or price. Raises MooringsError."""
+        cloud = self._session.cloud
+        if cloud is None or not isinstance(cloud.provisioner, ComparesMachines):
+            return []
+        steps = []
+        leaving = set(self.leaving)
+        for pool in self._session.config.machines.pools:
+            found = await in_thread(partial(cloud.provisioner.deviations, pool))
+            if notes := [f"{name} keeps {', '.join(found[name])}" for name in sorted(found.keys() - leaving) if found[name]]:
+                advice = "change a server in the cloud itself" if SERVER in pool.roles else "rename the pool to replace its machines"
+                steps.append(PlanStep(f"pool {pool.name}", "only new machines follow the file", Method.LATER, notes=[*notes, advice]))
+        return steps
+
+    async def placement(self) -> Placement:
+        """Return where pods and volumes are, and count on the nodes that `run` adds or changes. Raises ApiError."""
+        assert self.client
+        placement = await read_placement(self.client, self.leaving)
+        for launch in self.pools.launches:
+            if NODE in launch.pool.roles:
+                placement.expect(launch.name, labels_of_pool(launch.pool), list(map(parse_taint, launch.pool.taints)), launch.zones[0])
+        for host in self.hosts:
+            if host.is_node and self.inventory.get(host.name) != entry_of(host.target):
+                placement.expect(host.name, host.target.labels, list(map(parse_taint, host.target.taints)))
+        return placement
+
+    def _update_step(self, placement: Placement, host: Host) -> PlanStep:
+        previous = self.inventory.get(host.name) or entry_of(host.target)
+        labels = {**dict.fromkeys(previous.labels), **host.target.labels}
+        taints = [parse_taint(taint) for taint in host.target.taints if taint not in previous.taints]
+        losses = placement.relabelling_losses(host.name, labels, taints)
+        waivers = self._session.options.waivers
+        return PlanStep(f"node {host.name}", "update its labels, taints or address", Method.LIVE, losses=losses, waivers=waivers)
+
+    async def _choose_surplus(self, cloud: CloudMachines, survey: Survey) -> Survey:
+        """Choose again which machines go, now that the cluster says what runs on them. Return the survey of those that stay."""
+        cloud.placement = await self.placement()
+        before = {machine.name for machine in self.pools.running}
+        self.pools = await in_thread(cloud.plan)
+        names = {machine.name for machine in self.pools.running}
+        spared = await self._session.survey([cloud.target(cloud.machines[name]) for name in sorted(names - before)])
+        self.hosts = [host for host in (*survey.hosts, *spared.hosts) if host.name in names]
+        return Survey(self.hosts, [entry for entry in (*survey.unreachable, *spared.unreachable) if entry[0].name in names])
 
     async def text(self) -> str:
         """Return the cluster file as the running cluster should have it. Raises MooringsError."""
@@ -163,3 +219,10 @@ class Growth:
             raise Refused(f"the file no longer includes the server {leaving[0]}, and {FIXED_SERVERS}. Nothing was changed")
         if coming and any(host.facts.data for host in self.hosts):
             raise Refused(f"the cluster has no server {coming[0]}, and {FIXED_SERVERS}. Nothing was changed")
+
+
+def _launch_step(launch: Launch) -> PlanStep:
+    pool = launch.pool
+    details = ", ".join(filter(None, (pool.type, launch.zones[0], "spot" if pool.spot else "")))
+    verb = "start " if launch.existing else ""
+    return PlanStep(f"machine {launch.name}", f"{verb}{' and '.join(pool.roles)} ({details})", Method.CREATE)

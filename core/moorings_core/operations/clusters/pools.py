@@ -10,7 +10,9 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
-from moorings_core.ports.machines import PoolConfig
+from moorings_core.component_helpers.conditions import is_ready
+from moorings_core.component_helpers.node_removal import Placement
+from moorings_core.ports.machines import POOL_LABEL, SPOT_LABEL, PoolConfig
 from moorings_core.ports.provisioning import Machine, MachineState
 
 from .errors import Refused
@@ -36,7 +38,9 @@ class PoolPlan:
     dying: list[Machine] = field(default_factory=list)
 
 
-def plan_pools(cluster: str, pools: Sequence[PoolConfig], machines: Sequence[Machine], default_zones: Sequence[str]) -> PoolPlan:
+def plan_pools(
+    cluster: str, pools: Sequence[PoolConfig], machines: Sequence[Machine], default_zones: Sequence[str], placement: Placement | None = None
+) -> PoolPlan:
     """Raises Refused if the roles of a pool have changed."""
     alive = sorted((machine for machine in machines if machine.state != MachineState.DELETING), key=_age)
     plan = PoolPlan(dying=[machine for machine in machines if machine.state == MachineState.DELETING])
@@ -47,7 +51,7 @@ def plan_pools(cluster: str, pools: Sequence[PoolConfig], machines: Sequence[Mac
             raise Refused(f"the pool {pool.name} was created with the roles {', '.join(changed[0].roles)}, which can't change")
         zones = pool.zones or tuple(default_zones)
         while len(members) > pool.count:
-            plan.surplus.append(_first_to_go(members, zones))
+            plan.surplus.append(_first_to_go(members, zones, placement or Placement((), (), ()), plan.surplus))
             members.remove(plan.surplus[-1])
         plan.running += [machine for machine in members if machine.state == MachineState.RUNNING]
         plan.launches += [Launch(member.name, pool, (member.zone,), member) for member in members if member.state != MachineState.RUNNING]
@@ -55,19 +59,31 @@ def plan_pools(cluster: str, pools: Sequence[PoolConfig], machines: Sequence[Mac
     return plan
 
 
+def labels_of_pool(pool: PoolConfig) -> dict[str, str]:
+    """Return the labels of a pool's nodes."""
+    return {**pool.labels, POOL_LABEL: pool.name, **({SPOT_LABEL: "true"} if pool.spot else {})}
+
+
 def _age(machine: Machine) -> tuple[int, str]:
     """Sorts -10 after -9."""
     return len(machine.name), machine.name
 
 
-def _first_to_go(members: Sequence[Machine], zones: Sequence[str]) -> Machine:
-    """A stopped one, else one in a zone that the pool no longer has, else the last one in the fullest zone."""
+def _first_to_go(members: Sequence[Machine], zones: Sequence[str], placement: Placement, leaving: Sequence[Machine]) -> Machine:
+    """One that is down, else one in a zone that the pool no longer has. Among equals, one that costs no data or workload."""
     sizes = Counter(machine.zone for machine in members)
+    gone = [machine.name for machine in leaving]
 
-    def rank(machine: Machine) -> tuple[object, ...]:
-        return machine.state == MachineState.STOPPED, machine.zone not in zones, sizes[machine.zone], _age(machine)
+    def urgency(machine: Machine) -> tuple[bool, bool, bool]:
+        return machine.state == MachineState.STOPPED, not is_ready(placement.nodes.get(machine.name, {})), machine.zone not in zones
 
-    return max(members, key=rank)
+    def is_free(machine: Machine) -> bool:
+        return not any(loss.waiver for loss in placement.losses([machine.name], gone))
+
+    highest = max(map(urgency, members))
+    candidates = [machine for machine in members if urgency(machine) == highest]
+    candidates.sort(key=lambda machine: (sizes[machine.zone], _age(machine)), reverse=True)
+    return next(filter(is_free, candidates), candidates[0])
 
 
 def _additions(cluster: str, pool: PoolConfig, members: Sequence[Machine], zones: Sequence[str]) -> Iterator[Launch]:

@@ -12,6 +12,7 @@ from pathlib import Path
 from moorings_core.client.http import HttpClient
 from moorings_core.kernel import open_file_limit
 from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.losses import Waiver
 from moorings_core.ports.machines import HostConfig
 from moorings_core.terminal.progress import say
 
@@ -28,14 +29,14 @@ from .ssh import SshClient
 
 @dataclass(frozen=True, slots=True)
 class Options:
-    """timeout: seconds for a machine to boot, a process to become ready, or a node to drain. force: remove nodes in spite of losses."""
+    """timeout: seconds for a machine to boot, a process to become ready, or a node to drain."""
 
     timeout: float = 600
     dry_run: bool = False
     bundles: Sequence[Path] = ()
     check: bool = True
     check_image: str = ""
-    force: bool = False
+    waivers: frozenset[Waiver] = frozenset()
 
 
 @dataclass(slots=True)

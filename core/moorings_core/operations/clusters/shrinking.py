@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+from collections import Counter, defaultdict
 from collections.abc import Sequence
 from contextlib import suppress
 
 from moorings_core.client import drain
-from moorings_core.client.http import HttpClient
 from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.operations.nodes import node_removal
 from moorings_core.ports.errors import NotFound
+from moorings_core.ports.losses import Loss, LossKind, ObjectName
 from moorings_core.ports.objects import Object
+from moorings_core.terminal.plans import Method, PlanStep
 from moorings_core.terminal.progress import say
 
 from . import host_setup
@@ -18,41 +20,55 @@ from .errors import Refused
 from .growth import Growth
 from .hosts import Host, Target
 from .inventory import update_inventory
-from .nodes import read_nodes
 from .parallel import for_all
 from .session import Session
 
 
-def leaving_names(growth: Growth) -> list[str]:
-    """Return the nodes and machines that the file no longer has. Nodes that were joined by hand are not among them."""
-    staying = {*(host.name for host in growth.hosts), *growth.absent, *(launch.name for launch in growth.pools.launches)}
-    return sorted({*growth.inventory, *(machine.name for machine in growth.pools.surplus)} - staying)
-
-
 class Shrinking:
-    """`inspect` checks that all can be removed, `run` removes them."""
+    """`plan` says what the removals cost, and `run` makes them."""
 
-    def __init__(self, session: Session, growth: Growth, client: HttpClient) -> None:
+    def __init__(self, session: Session, growth: Growth) -> None:
+        assert growth.client
         self._session = session
         self._growth = growth
-        self._client = client
-        self.names = leaving_names(growth)
+        self._client = growth.client
+        self.names = growth.leaving
         self._nodes: dict[str, Object] = {}
         self._hosts: dict[str, Host] = {}
 
-    async def inspect(self) -> None:
-        """Changes nothing. Raises DrainRefused if pods or data would be lost, and Refused for a running node that can't be reached."""
-        self._nodes = await read_nodes(self._client)
-        for name in self.names:
-            for loss in (await drain.checked_plan(self._client, name, force=self._session.options.force)).losses:
-                say(f"warning: removing {name} loses {loss}")
-        if self._session.cloud is None:
+    async def plan(self) -> list[PlanStep]:
+        """Return a step for each pool and each host. Changes nothing. Raises Refused for a running node that can't be reached."""
+        if not self.names:
+            return []
+        placement = await self._growth.placement()
+        self._nodes = placement.nodes
+        cloud = self._session.cloud
+        if cloud is None:
             await self._reach([Target(self._growth.inventory[name].address, name) for name in self.names])
+        machines = cloud.machines if cloud else {}
+        sizes = Counter(machine.pool for machine in machines.values())
+        by_pool = defaultdict(list)
+        steps = []
+        for name in self.names:
+            if name in machines:
+                by_pool[machines[name].pool].append(name)
+            else:
+                steps.append(node_removal.removal_step(name, placement.losses([name], self.names), self._session.options.waivers))
+        for pool, names in by_pool.items():
+            deleted = Loss(LossKind.NODE, "the machines", [ObjectName("Node", "", name) for name in names])
+            losses = [deleted, *placement.losses(names, self.names)]
+            change = f"{sizes[pool]} -> {sizes[pool] - len(names)} machines"
+            waivers = self._session.options.waivers
+            steps.append(PlanStep(f"pool {pool}", change, Method.DRAIN, losses=losses, waivers=waivers, error=drain.DrainRefused))
+        return steps
 
     async def run(self) -> None:
-        """All are cordoned first, so that no pod moves to another one of them. Raises StepFailed."""
+        """Drain one node after the other, and delete none before all workloads run elsewhere. Raises DrainRefused, StepFailed."""
+        # All are cordoned first, so that no pod moves to another one of them.
         cordoned = [name for name in self.names if await drain.cordon(self._client, name)]
         try:
+            for name in self.names:
+                await self._drain(name)
             await for_all("removing nodes", {name: name for name in self.names}, self._remove)
         finally:
             for name in cordoned:
@@ -76,14 +92,19 @@ class Shrinking:
     def _is_running(self, name: str) -> bool:
         return name in self._nodes and is_ready(self._nodes[name])
 
-    async def _remove(self, name: str) -> None:
+    async def _drain(self, name: str) -> None:
         options = self._session.options
         cloud = self._session.cloud
         host = self._hosts.get(name)
         has_agent = "agent" in host.facts.active if host else cloud is not None and name in cloud.machines
-        await drain.drain(
-            self._client, name, options.timeout, running=has_agent and self._is_running(name), force=options.force, report=say
-        )
+        is_running = has_agent and self._is_running(name)
+        say(f"draining {name}")
+        await drain.drain(self._client, name, options.timeout, running=is_running, force=False, report=say, waivers=options.waivers)
+
+    async def _remove(self, name: str) -> None:
+        options = self._session.options
+        cloud = self._session.cloud
+        host = self._hosts.get(name)
         if cloud and name in cloud.machines:
             await cloud.delete_machine(cloud.machines[name])
         elif host:

@@ -10,9 +10,11 @@ import shlex
 from collections.abc import Sequence
 from functools import partial
 
+from moorings_core.client.health import HealthCheck
 from moorings_core.client.http import HttpClient
 from moorings_core.config import installation
-from moorings_core.operations.swapping import Say
+from moorings_core.terminal.plan_review import Review
+from moorings_core.terminal.plans import Method, Plan, PlanStep
 from moorings_core.terminal.progress import say, step
 
 from .cloud_machines import in_thread
@@ -31,19 +33,16 @@ BACKUP = installation.SERVER_DATA / "before-upgrade.backup"
 ROLES = ("server", "agent")
 
 
-async def upgrade(file: ClusterFile, options: Options, show: Say) -> None:
+async def upgrade(file: ClusterFile, options: Options, review: Review) -> None:
     """Bring all hosts to this release, or to that of the given bundles. Pods keep running. Raises MooringsError."""
     async with open_session(file, options) as session:
         bundles = Bundles(file.config, options.bundles, session.directory)
         hosts = await _installed_hosts(session)
         pending = [host for host in hosts if _releases(host) | {host.facts.current} != {bundles.of(host).release}]
         pending.sort(key=lambda host: (not _is_unsettled(host), not host.is_server, host.name))
-        if not pending:
-            show(f"all hosts run {', '.join(sorted({host.facts.current for host in hosts}))} already")
-            return
-        lines = [f"{host.name}: {host.facts.current} -> {bundles.of(host).release}" for host in pending]
-        show(listing("upgrades, one at a time", lines))
-        if options.dry_run:
+        steps = [PlanStep(f"host {host.name}", f"{host.facts.current} -> {bundles.of(host).release}", Method.RESTART) for host in pending]
+        unchanged = f"all hosts run {', '.join(sorted({host.facts.current for host in hosts}))} already"
+        if not review.accepts(Plan(f"cluster {file.config.name}", steps, unchanged=unchanged)) or not pending:
             return
         if session.cloud:
             with step("network, firewall and identity"):  # the new servers may need more permissions
@@ -58,6 +57,7 @@ class _Rollout:
         self._bundles = bundles
         self._hosts = hosts
         self._client: HttpClient | None = None
+        self._health: HealthCheck | None = None
 
     async def run(self, pending: Sequence[Host]) -> None:
         if not _is_unsettled(pending[0]):
@@ -87,6 +87,9 @@ class _Rollout:
     async def _upgrade(self, host: Host) -> None:
         release = self._bundles.of(host).release
         seconds = self._session.options.timeout
+        if self._health is None and not _is_unsettled(host):  # the API may be down with an unsettled server
+            self._health = HealthCheck(await self._api(), seconds, self._session.options.waivers, say)
+            await self._health.record()
         for role in ROLES:
             if role in host.facts.units:
                 with step(f"{host.name}: restarting the {role}"):
@@ -95,12 +98,17 @@ class _Rollout:
                     except ScriptFailed as error:
                         raise StepFailed(listing(f"the {role} of {host.name} failed with {release}", [str(error)])) from error
         await self._verify(f"the check failed after the upgrade of {host.name}", host.name if host.is_node else "")
+        if self._health:
+            await self._health.confirm(f"the upgrade of {host.name}")
         await host.connection.change(activation_script(release) + _pruning_script({release, host.facts.current}))
 
     async def _verify(self, heading: str, node: str = "") -> None:
+        await verify(await self._api(), self._session.options, heading, QUICK_CHECKS, node)
+
+    async def _api(self) -> HttpClient:
         if self._client is None:
             _, self._client = await self._session.open_api(servers_of(self._hosts)[0])
-        await verify(self._client, self._session.options, heading, QUICK_CHECKS, node)
+        return self._client
 
 
 async def _installed_hosts(session: Session) -> list[Host]:
@@ -115,7 +123,7 @@ async def _installed_hosts(session: Session) -> list[Host]:
     survey = await session.survey(targets)
     session.require_fit(survey.hosts, survey.unreachable)
     if not any(host.is_installed for host in survey.hosts):
-        raise NotCreated(f"the cluster {file.config.name} does not exist: `moorings cluster create -f {file.path}` creates it")
+        raise NotCreated.of(file.config.name, file.path)
     if missing := [*missing, *(host.name for host in survey.hosts if not host.is_installed)]:
         raise Refused(f"the cluster differs from the file in {', '.join(missing)}: run `moorings apply -f {file.path}` first")
     return survey.hosts

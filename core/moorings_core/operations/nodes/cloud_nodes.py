@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import tempfile
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator, Collection, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from functools import partial
@@ -24,8 +24,11 @@ from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.ports.cloud import MachineRequest, Machines, MakesMachines
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError, NotFound
+from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
+from moorings_core.terminal.plan_review import Review
+from moorings_core.terminal.plans import Plan
 from moorings_core.terminal.progress import say, step
 
 from . import node_removal
@@ -80,8 +83,19 @@ async def add(data: Path, wanted: Wanted, timeout: float) -> str:
         return name
 
 
-async def remove(data: Path, name: str, timeout: float, *, force: bool, dry_run: bool = False) -> None:
+async def remove(
+    data: Path,
+    name: str,
+    timeout: float,
+    *,
+    force: bool,
+    dry_run: bool = False,
+    review: Review | None = None,
+    waivers: Collection[Waiver] = (),
+) -> None:
     """Drain a node, delete it, and remove its machine. Raises MooringsError; the node stays where pods or data would be lost."""
+    waivers = frozenset(Waiver) if force else waivers
+    review = review or Review(dry_run, write=say)
     async with _connected(data) as cluster:
         node = await _node(cluster.client, name)
         machine = await asyncio.to_thread(cluster.machines.find, name)
@@ -91,13 +105,15 @@ async def remove(data: Path, name: str, timeout: float, *, force: bool, dry_run:
             )
         if not machine:
             say(f"this cluster has no node or machine {name}")
-        if dry_run:
-            await node_removal.preview(cluster.client, name, force=force)
-            say(f"would remove {machine or 'any leftovers of it'}, with the disk that `node add` created")
+        expected = (await drain.read_placement(cluster.client, [name])).losses([name]) if node else []
+        removal = node_removal.removal_step(name, expected, waivers, f"{machine} and the disk that `node add` created" if machine else "")
+        if not review.accepts(Plan(f"the cluster in {data}", [removal])):
             return
         if node is not None:
             with step(f"moving the pods of {name}"):
-                losses = await drain.drain(cluster.client, name, timeout, running=takes_pods(node), force=force, report=say)
+                losses = await drain.drain(
+                    cluster.client, name, timeout, running=takes_pods(node), force=False, report=say, waivers=waivers
+                )
             for loss in losses:
                 say(f"  {loss}")
         with step(f"removing the machine of {name}"):  # first: its agent would register the Node again

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Collection, Sequence
 
-from moorings_core.client.drain import POLL_SECONDS, checked_plan, pod_name
+from moorings_core.client.drain import POLL_SECONDS, DrainRefused
 from moorings_core.client.resources import NODES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
-from moorings_core.terminal.progress import say
+from moorings_core.ports.losses import Loss, LossKind, ObjectName, Waiver
+from moorings_core.terminal.plans import Method, PlanStep
 
 
 class NodeNotDeleted(MooringsError):
@@ -21,13 +23,10 @@ class NodeTimeout(MooringsError):
     exit_code = 3
 
 
-async def preview(client: Client, node: str, *, force: bool) -> None:
-    """Say what `drain` would evict and lose. Raises DrainRefused."""
-    work = await checked_plan(client, node, force=force)
-    for pod in work.movable:
-        say(f"would evict pod {pod_name(pod)}")
-    for loss in work.losses:
-        say(f"would lose {loss}")
+def removal_step(name: str, losses: Sequence[Loss], waivers: Collection[Waiver], disk: str = "") -> PlanStep:
+    """Return the step that drains and removes a node. disk: what is deleted with it. Pure."""
+    node = Loss(LossKind.NODE, "the node", [ObjectName("Node", "", name, f"with {disk}" if disk else "")])
+    return PlanStep(f"node {name}", "remove", Method.DRAIN, losses=[node, *losses], waivers=waivers, error=DrainRefused)
 
 
 async def delete_node(client: Client, name: str, timeout: float) -> None:

@@ -51,15 +51,7 @@ async def swap_spec(client: Client, name: str, backend: str, given: Mapping[str,
     return spec
 
 
-async def preview(client: Client, spec: Spec) -> None:
-    """Print what a swap would do. Raises SwapRefused."""
-    status = await swapping.check(client, spec, say)
-    print(f"class {spec['name']} would be served by {spec['backend']}; room is checked once its driver runs")
-    for note in status.get("notes", ()):
-        print(note)
-
-
-async def swap_class(client: Client, spec: Spec, *, wait: bool) -> None:
+async def swap_class(client: Client, spec: Spec, report: swapping.Say, *, wait: bool) -> None:
     """Show a new swap until it has completed; without `wait`, until it is queued or moves volumes. Raises as `watch_swap`."""
     swap = await create_swap(client, spec)
     name = swap["metadata"]["name"]
@@ -68,9 +60,9 @@ async def swap_class(client: Client, spec: Spec, *, wait: bool) -> None:
         status = await watch_swap(client, swap, show, lambda status: moves_have_begun(status) or (not wait and _is_queued(status)))
         count = status.get("state", {}).get("moves", 0)
         if _is_queued(status):
-            print(f"backendswap/{name} is queued", flush=True)
+            report(f"backendswap/{name} is queued")
         else:
-            print(f"class {spec['name']} is served by {spec['backend']}; {count} volume{'' if count == 1 else 's'} to move", flush=True)
+            report(f"class {spec['name']} is served by {spec['backend']}; {count} volume{'' if count == 1 else 's'} to move")
         if count and wait:
             showing = asyncio.create_task(_show_moves(client, swap))
             try:

@@ -1,0 +1,49 @@
+"""What goes with a whole cluster. Its API names the objects if it answers; a deletion does not depend on that."""
+
+from __future__ import annotations
+
+import asyncio
+from functools import partial
+from pathlib import Path
+
+from moorings_core.client.cloud_view import ingress_of
+from moorings_core.client.drain import read_placement
+from moorings_core.client.paging import all_of
+from moorings_core.client.resources import NAMESPACES, PERSISTENT_VOLUME_CLAIMS, SERVICES
+from moorings_core.operations.admin_client import connected
+from moorings_core.ports.client import Client
+from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.losses import Loss, LossKind, ObjectName
+from moorings_core.ports.objects import uid_of
+from moorings_core.terminal.plans import Method, PlanStep
+
+API_SECONDS = 5.0
+
+
+async def objects_step(kubeconfig: Path, uid: str, *, deletes_data: bool, deletes_machines: bool) -> PlanStep:
+    """Return the step for the objects of the cluster with a UID."""
+    notes = ["the data of all volumes is deleted"]
+    if not deletes_data:
+        kept = "data disks are kept, but not the volumes on the machines' own disks" if deletes_machines else "the data of volumes is kept"
+        notes = [f"{kept}; --delete-data deletes all"]
+    losses = [Loss(LossKind.FUNCTION, "all workloads")]
+    try:
+        async with asyncio.timeout(API_SECONDS):
+            losses += await connected(kubeconfig, partial(_losses, uid=uid, deletes_data=deletes_data, deletes_machines=deletes_machines))
+    except (MooringsError, OSError):
+        notes.append("Services and claims are not named, because the API does not answer this machine")
+    return PlanStep("objects", f"of the cluster {uid}", Method.DELETE, losses=losses, notes=notes)
+
+
+async def _losses(client: Client, *, uid: str, deletes_data: bool, deletes_machines: bool) -> list[Loss]:
+    if uid_of(await client.get(NAMESPACES, "kube-system")) != uid:
+        raise MooringsError("the kubeconfig leads to another cluster")
+    claims: list[ObjectName] = []
+    if deletes_data:
+        claims = [ObjectName.of("PersistentVolumeClaim", claim) for claim in await all_of(client, PERSISTENT_VOLUME_CLAIMS)]
+    elif deletes_machines:
+        placement = await read_placement(client)
+        claims = placement.data_on(placement.nodes)
+    services = [ObjectName.of("Service", service) for service in await all_of(client, SERVICES) if ingress_of(service)]
+    losses = [Loss(LossKind.ADDRESS, "the addresses of", services), Loss(LossKind.DATA, "the data of", claims)]
+    return [loss for loss in losses if loss.objects]
