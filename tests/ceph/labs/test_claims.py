@@ -116,7 +116,7 @@ def test_a_swap_gives_a_running_lab_its_ceph(make_lab):
     assert "ceph" not in lab.moorings("status").stdout.split()
     lab.moorings("swap", "storage", "local", "ceph", "--force", timeout=400)
     assert (driver_of(lab, "default", "data"), read(lab, "default", "one")) == ("ceph", "moved")
-    assert "--force removes it" in lab.moorings("node", "remove", "ceph", check=False).stderr
+    assert "--allow-data-loss" in lab.moorings("node", "remove", "ceph", check=False).stderr
     for node in ("node-1", "ceph"):
         lab.moorings("node", "poweroff", node)
     lab.moorings("up", "--no-merge", timeout=300)

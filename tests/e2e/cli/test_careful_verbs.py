@@ -30,7 +30,7 @@ def refusal(lab, *words):
 
 def test_dry_runs_change_nothing(own):
     assert "server, node-1" in own.moorings("down", "--dry-run").stderr
-    assert "would delete node-1" in own.moorings("node", "remove", "node-1", "--force", "--dry-run").stderr
+    assert "you lose: the node node-1" in own.moorings("node", "remove", "node-1", "--force", "--dry-run").stdout
     assert not own.get("node", "node-1")["spec"].get("unschedulable")
     own.kubectl("get", "--raw", HEALTH)
 
@@ -40,10 +40,10 @@ def test_dry_runs_of_swaps_validate_and_write_nothing(own):
     own.kubectl("create", "service", "loadbalancer", "web", "--tcp=80")
     ingress = own.wait_for("an address", lambda: own.get("service", "web")["status"]["loadBalancer"].get("ingress"))
     stored = own.get("configmap", "moorings", "-n", "kube-system")
-    assert f"default/web would lose {ingress[0]['ip']}" in own.moorings("swap", "cloud", "none", "--dry-run").stdout
+    assert f"the addresses of default/web ({ingress[0]['ip']})" in own.moorings("swap", "cloud", "none", "--dry-run").stdout
     for port, backend in (("network", "routed"), ("proxy", "ebpf")):
-        assert f"to {backend};" in own.moorings("swap", port, backend, "--dry-run").stdout
-    assert "cloud would stay metal" in own.moorings("swap", "cloud", "metal", "--dry-run").stdout
+        assert f"-> {backend} " in own.moorings("swap", port, backend, "--dry-run").stdout
+    assert "confirm metal" in own.moorings("swap", "cloud", "metal", "--dry-run").stdout
     assert "nonsense" in refusal(own, "swap", "cloud", "nonsense", "--dry-run")
     assert own.get("configmap", "moorings", "-n", "kube-system")["data"] == stored["data"]
 

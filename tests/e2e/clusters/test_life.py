@@ -60,7 +60,7 @@ def test_creation_ends_with_a_check_and_changes_nothing_when_it_is_repeated(host
 
 def test_apply_adds_a_host_and_follows_its_labels_and_taints(hosts):
     describe(hosts, SERVER, WORKER)
-    assert "install and start on worker" in hosts.moorings("apply --dry-run")
+    assert "host worker  start agent" in hosts.moorings("apply --dry-run")
     assert hosts.leftovers("host-2") == ""
     grow(hosts)
     node = hosts.items("nodes")["worker"]
@@ -70,7 +70,7 @@ def test_apply_adds_a_host_and_follows_its_labels_and_taints(hosts):
 
     hosts.kubectl("label node worker own=label")
     describe(hosts, SERVER, WORKER | {"labels": {"rack": "2"}, "taints": []}, server={"podSecurity": {"enforce": "privileged"}})
-    assert "server.podSecurity.enforce: baseline -> privileged" in hosts.moorings("apply")
+    assert "server.podSecurity.enforce  baseline -> privileged" in hosts.moorings("apply")
     node = hosts.items("nodes")["worker"]
     assert {key: node["metadata"]["labels"].get(key) for key in ("own", "rack", "disk")} == {"own": "label", "rack": "2", "disk": None}
     assert not node["spec"].get("taints")
@@ -113,7 +113,7 @@ def test_apply_removes_a_host_only_if_nothing_is_lost_or_it_is_forced(hosts):
     describe(hosts, SERVER)
     assert "default/alone" in hosts.moorings("apply", code=1)
     assert not hosts.items("nodes")["worker"]["spec"].get("unschedulable")
-    assert "drain and remove worker" in hosts.moorings("apply --force")
+    assert "you lose: the node worker" in hosts.moorings("apply --force")
     assert list(hosts.items("nodes")) == ["host-1"] and hosts.leftovers("host-2") == ""
 
 

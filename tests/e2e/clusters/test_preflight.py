@@ -52,7 +52,7 @@ def test_two_shared_networks_need_one_choice(hosts):
     hosts.describe([server, {"address": "host-7"}])
     assert "host-7: it is on several networks" in hosts.moorings("cluster create --dry-run", code=2)
     hosts.describe([server | {"nodeIP": "192.168.7.1"}, {"address": "host-7"}])
-    assert "install and start on host-7 (192.168.7.7): agent" in hosts.moorings("cluster create --dry-run")
+    assert "host-7  start agent at 192.168.7.7" in hosts.moorings("cluster create --dry-run")
     assert hosts.leftovers("host-7") == ""
 
 
@@ -61,4 +61,4 @@ def test_a_login_that_prints_and_a_path_with_spaces_do_no_harm(hosts):
     hosts.on("client", "mkdir '/root/100% odd'; cp /root/.ssh/id_ed25519 /root/.ssh/known_hosts '/root/100% odd'")
     ssh = {"identityFile": "100% odd/id_ed25519", "knownHostsFile": "~/100% odd/known_hosts"}
     hosts.describe([{"address": "host-1", "roles": ["server"], "nodeIP": hosts.on("host-1", "hostname -I").stdout.split()[0]}], ssh)
-    assert "install and start on host-1" in hosts.moorings("cluster create --dry-run")
+    assert "host-1  start server" in hosts.moorings("cluster create --dry-run")

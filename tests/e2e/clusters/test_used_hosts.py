@@ -53,7 +53,7 @@ def test_the_documented_ufw_rules_are_enough_and_a_host_that_was_uninstalled_by_
 
         hosts.on("host-2", "/usr/local/bin/moorings uninstall --yes")
         assert hosts.on("host-2", "iptables -S").stdout == rules
-        assert "install and start on host-2" in hosts.moorings("apply")
+        assert "host-2  start agent" in hosts.moorings("apply")
         assert hosts.on("host-2", "systemctl is-active moorings-agent").stdout == "active\n"
 
         hosts.on("host-1", "/usr/local/bin/moorings uninstall --yes")

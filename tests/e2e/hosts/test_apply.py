@@ -168,7 +168,7 @@ async def test_a_server_that_cannot_start_falls_back_and_no_other_is_restarted(c
     assert (result.returncode, restarts(result)) == (1, [f"server {SERVERS['s1']}: restarting"])
     assert "No such file or directory; it runs with its previous settings again" in result.stderr
     assert "applied: the stored settings\nnot completed: restarts" in result.stderr
-    assert "server.audit.policy: the stored value is not in use on server" in moorings(cluster, "diff", server=wanted).stdout
+    assert "server.audit.policy  the stored value is not in use on server" in moorings(cluster, "diff", server=wanted).stdout
 
 
 def test_the_right_to_edit_config_maps_restarts_nothing(cluster):

@@ -59,7 +59,7 @@ def test_a_lab_follows_its_changed_file_and_its_pods_run_on(make_lab, tmp_path, 
 
     shown = lab.moorings("diff", "-f", str(file), check=False)
     assert shown.returncode == 1
-    assert "lab.nodes[node-1].labels.zone: a -> b" in shown.stdout
+    assert "lab.nodes[node-1].labels.zone a -> b live" in " ".join(shown.stdout.split())
     lab.moorings("up", "-f", str(file))
     assert lab.moorings("diff", "-f", str(file)).stdout == ""
     assert "CERTIFICATE" in ssl.get_server_certificate(("127.0.0.1", new))

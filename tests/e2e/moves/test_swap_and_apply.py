@@ -65,12 +65,12 @@ def test_a_class_goes_from_hostpath_to_btrfs_by_the_verb_and_to_image_by_one_lin
     file.write_text(LAST.replace("routed", "routed, podCIDRs: [10.7.0.0/16]") + NODES)
     refused = lab.moorings("apply", "-f", str(file), check=False)
     assert (refused.returncode, state(db)[1]) == (1, ["btrfs", "btrfs"])
-    assert "can't change:\n  network.podCIDRs" in refused.stdout
+    assert "[10.7.0.0/16]  refused" in refused.stdout
     assert "nodes and pods have their addresses from it" in refused.stdout
     file.write_text(LAST + NODES)
     planned = lab.moorings("apply", "-f", str(file), "--dry-run").stdout
-    for words in ("changes live:\n  network.backend: vxlan -> routed", "storage[local].backend: btrfs -> image", "restarts the agents"):
-        assert words in planned
+    for words in ("network vxlan -> routed live", "storage[local] btrfs -> image move", "restart, agents"):
+        assert words in " ".join(planned.split())
     assert state(db)[1] == ["btrfs", "btrfs"]
 
     lab.moorings("apply", "-f", str(file), timeout=200)
@@ -92,7 +92,7 @@ def test_apply_adds_and_removes_nodes_and_swaps_with_only_a_kubeconfig(make_lab,
     lab.wait_ready("bare")
     assert f"`moorings node remove {lab.name}/one --force`" in lab.moorings("apply", "-f", str(file), "--force", check=False).stderr
     lab.kubectl("delete", "pod", "bare", "--now")
-    assert "adds nodes, or drains and removes them:" in lab.moorings("apply", "-f", str(file)).stdout
+    assert " create" in lab.moorings("apply", "-f", str(file)).stdout
     assert [each["metadata"]["name"] for each in lab.get("nodes")["items"]] == ["two"]
 
     peers = "network: {parameters: {bgp: {asn: 64512, peers: [{address: 192.0.2.9, asn: 64513, password: hunter2}]}}}\n"

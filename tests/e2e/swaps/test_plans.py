@@ -1,0 +1,82 @@
+"""Losses are named before a change, and a change that harms a real workload does not count as done."""
+
+import os
+import pty
+import subprocess
+import sys
+
+import pytest
+import yaml
+
+from moorings_testing import config_map, deployment, pod
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
+IMAGE = "moorings.dev/busybox:1"
+FILE = {
+    "cloud": {"backend": "metal"},
+    "services": {"dns": {"hosts": {"db.example": ["192.0.2.9"]}}},
+    "lab": {"profile": "default", "nodes": [{"name": "server", "roles": ["server"]}, {"name": "node-1"}, {"name": "node-2"}]},
+}
+
+
+@pytest.fixture
+def own(make_lab):
+    return make_lab(yaml.safe_dump(FILE))
+
+
+def deploy(lab, container, **spec):
+    app = deployment("app")
+    template = pod(image=IMAGE, container={"command": ["sleep", "1000"], **container}, terminationGracePeriodSeconds=1, **spec)
+    app["spec"]["template"]["spec"] = template["spec"]
+    lab.apply(yaml.safe_dump(app))
+    lab.kubectl("rollout", "status", "deployment/app", "--timeout=60s")
+
+
+def answer_at_terminal(lab, answer, *words):
+    keyboard, terminal = pty.openpty()
+    with open(keyboard, "r+b", buffering=0) as user:
+        command = [sys.executable, "-m", "moorings_core.cli", *words, lab.name]
+        with subprocess.Popen(command, stdin=terminal, stdout=terminal, stderr=terminal) as process:
+            os.close(terminal)
+            screen = b""
+            while b"[y/N]" not in screen:
+                screen += user.read(4096)
+            user.write(answer)
+            return process.wait(), screen.decode()
+
+
+def test_a_file_without_its_cloud_names_the_addresses_and_asks(own, tmp_path):
+    def addresses():
+        return own.get("service", "shop")["status"]["loadBalancer"].get("ingress")
+
+    own.kubectl("create", "service", "loadbalancer", "shop", "--tcp=80")
+    loss = f"you lose: the addresses of default/shop ({own.wait_for('an address', addresses)[0]['ip']})"
+    file = tmp_path / "cluster.yaml"
+    file.write_text(yaml.safe_dump({name: section for name, section in FILE.items() if name != "cloud"}))
+    for words in (["diff", f"-f{file}"], ["apply", f"-f{file}", "--dry-run"], ["swap", "cloud", "none", "--dry-run"]):
+        assert loss in own.moorings(*words, check=False).stdout
+    code, screen = answer_at_terminal(own, b"\n", "apply", f"-f{file}")
+    assert code == 1 and loss in screen
+    assert addresses() and not own.get("backendswaps")["items"]
+    assert answer_at_terminal(own, b"y\n", "apply", f"-f{file}")[0] == 0
+    assert not addresses()
+
+
+def test_a_swap_that_passes_its_probes_but_breaks_an_application_is_rolled_back(own):
+    lookup = {"command": ["sh", "-c", "timeout 2 nslookup -type=a db.example. | grep -q 192.0.2.9"]}
+    deploy(own, {"readinessProbe": {"exec": lookup, "periodSeconds": 3, "timeoutSeconds": 3}})
+    result = own.moorings("swap", "dns", "builtin", "--host", "db.example=192.0.2.10", "--timeout", "20", check=False, timeout=200)
+    assert result.returncode == 1
+    assert "Deployment default/app has 0 of 1 pods Ready" in result.stderr and "rolled back" in result.stderr
+    own.kubectl("rollout", "status", "deployment/app", "--timeout=60s")
+
+
+def test_a_node_stays_if_its_pods_do_not_start_elsewhere(own):
+    own.apply(yaml.safe_dump(config_map("settings")))
+    deploy(own, {"envFrom": [{"configMapRef": {"name": "settings"}}]})
+    node = own.get("pods")["items"][0]["spec"]["nodeName"]
+    own.delete("configmap", "settings")
+    result = own.moorings("node", "remove", node, "--wait", "15", check=False)
+    assert result.returncode == 1
+    assert f"{node} was not removed" in result.stderr and "Deployment default/app has 0 of 1 pods Ready" in result.stderr
+    assert not own.get("node", node)["spec"].get("unschedulable")
