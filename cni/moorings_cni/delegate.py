@@ -5,13 +5,14 @@ Source: containernetworking/cni SPEC.md, section 4. The name may be any that CNI
 
 from __future__ import annotations
 
-import asyncio
 import json
 import os
 from collections.abc import Mapping
 from ipaddress import ip_interface
+from subprocess import DEVNULL
 from typing import Any
 
+from moorings_core import programs
 from moorings_core.kernel.open_file_limit import with_initial_limit
 
 from .errors import FAILED, INVALID_CONFIG, IO_FAILURE, CniError
@@ -24,23 +25,16 @@ async def call(verb: str, config: Mapping[str, Any], environment: Mapping[str, s
     name = str(config["ipam"]["type"])
     path = _find(name, environment.get("CNI_PATH", ""))
     variables = {**environment, "CNI_COMMAND": verb, "PATH": os.environ.get("PATH", os.defpath)}
+    request = json.dumps(config).encode()
     try:
-        process = await asyncio.create_subprocess_exec(
-            *with_initial_limit([path]),
-            stdin=asyncio.subprocess.PIPE,
-            stdout=asyncio.subprocess.PIPE,
-            stderr=asyncio.subprocess.DEVNULL,
-            env=variables,
+        done = await programs.run_async(
+            with_initial_limit([path]), input=request, env=variables, stderr=DEVNULL, timeout=PATIENCE, check=False
         )
+    except programs.ProgramTimeout:
+        raise CniError(FAILED, f"IPAM plugin {name} has not answered {verb} for {PATIENCE:.0f} s") from None
     except OSError as error:
         raise CniError(IO_FAILURE, f"IPAM plugin {path}: {error}") from None
-    try:
-        async with asyncio.timeout(PATIENCE):
-            out, _ = await process.communicate(json.dumps(config).encode())
-    except TimeoutError:
-        process.kill()
-        raise CniError(FAILED, f"IPAM plugin {name} has not answered {verb} for {PATIENCE:.0f} s") from None
-    return _answer(name, verb, process.returncode or 0, out)
+    return _answer(name, verb, done.returncode, done.stdout_bytes)
 
 
 def addresses(result: Mapping[str, Any]) -> tuple[str, ...]:

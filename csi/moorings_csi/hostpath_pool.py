@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import os
 import shutil
-import subprocess
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
+from moorings_core import programs
 from moorings_core.atomic_files import sync_directory
 from moorings_core.kernel import filesystems
 from moorings_core.kernel.parent_death_signal import tied
@@ -127,8 +127,9 @@ class HostPathPool:
 
 def _copy_tree(source: Path, target: Path) -> None:
     """Copy durably, with the owners, hard links, holes and special files that shutil.copytree would lose. Raises StorageError."""
-    result = subprocess.run(tied(["cp", "-a", "--", str(source), str(target)]), capture_output=True, check=False)
+    command = tied(["cp", "-a", "--", str(source), str(target)])
+    result = programs.run(command, timeout=programs.NO_LIMIT, check=False)  # its time grows with the data
     if result.returncode:
         shutil.rmtree(target, ignore_errors=True)
-        raise StorageError(f"copying {source} failed: {result.stderr[:300].decode(errors='replace').strip()}")
+        raise StorageError(f"copying {source} failed: {result.stderr[:300].strip()}")
     filesystems.sync(target)

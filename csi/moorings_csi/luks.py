@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import hashlib
 import os
-import subprocess
 import threading
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
@@ -165,8 +164,8 @@ def _cryptsetup(action: str, *arguments: str, passphrase: str = "") -> None:
     environment = device_mapper.tool_environment()
     try:
         with _DERIVING:
-            result = subprocess.run(command, input=passphrase.encode(), capture_output=True, env=environment, timeout=TIMEOUT, check=False)
-    except subprocess.TimeoutExpired:
+            result = programs.run(command, input=passphrase.encode(), env=environment, timeout=TIMEOUT, check=False)
+    except programs.ProgramTimeout:
         raise Unavailable(f"cryptsetup {action} did not finish within {TIMEOUT} s") from None
     if result.returncode == WRONG_PASSPHRASE and action == "open":
         raise FailedPrecondition(
@@ -174,4 +173,4 @@ def _cryptsetup(action: str, *arguments: str, passphrase: str = "") -> None:
             "The volume was not changed; restore the passphrase that it was created with"
         )
     if result.returncode:
-        raise StorageError(f"cryptsetup {action}: {' '.join(result.stderr.decode(errors='replace').split())}")
+        raise StorageError(f"cryptsetup {action}: {' '.join(result.stderr.split())}")

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import os
 import shutil
-import subprocess
 import threading
 from collections.abc import Sequence
 from pathlib import Path
 
+from moorings_core import programs
 from moorings_core.bounded_cache import BoundedCache
 from moorings_core.kernel import filesystems
 from moorings_core.kernel.open_file_limit import with_initial_limit
@@ -24,7 +24,6 @@ MKFS = {
 MINIMUM = {"ext4": 4 << 20, "xfs": 300 << 20, "btrfs": 110 << 20}
 TEMPLATED = ("ext4", "xfs")
 """File systems of which many copies with one UUID can be mounted at once (xfs by `nouuid`)."""
-MKFS_TIMEOUT = 120
 BLANK_CHECK = 1 << 20
 BLOCK = 4096
 TEMPLATES = 16
@@ -56,7 +55,7 @@ def grow_unmounted(fs_type: str, device: Path) -> None:
     """Let an ext4 file system that is not mounted fill its device. Raises FailedPrecondition where it is damaged."""
     if fs_type != "ext4":
         return  # the others grow once they are mounted
-    checked = _run(["e2fsck", "-f", "-p", str(device)], good=range(E2FSCK_DAMAGED))
+    checked = _run(["e2fsck", "-f", "-p", str(device)], check=False)
     if checked >= E2FSCK_DAMAGED:
         raise FailedPrecondition(f"the file system on {device} is damaged: e2fsck -p answered {checked}")
     _run(["resize2fs", str(device)])
@@ -122,8 +121,9 @@ def _append(found: list[tuple[int, bytearray]], offset: int, block: bytes) -> No
         found.append((offset, bytearray(block)))
 
 
-def _run(command: Sequence[str], good: range = range(1)) -> int:
-    done = subprocess.run(with_initial_limit(command), capture_output=True, text=True, timeout=MKFS_TIMEOUT, check=False)
-    if done.returncode not in good and good == range(1):
-        raise StorageError(f"{' '.join(command)}: {done.stderr.strip() or done.stdout.strip()}")
-    return done.returncode
+def _run(command: Sequence[str], *, check: bool = True) -> int:
+    """The time of these tools grows with the device, and one that is killed can leave a damaged file system."""
+    try:
+        return programs.run(with_initial_limit(command), timeout=programs.NO_LIMIT, check=check).returncode
+    except programs.ProgramError as error:
+        raise StorageError(f"{' '.join(command)}: {error.reason}") from error

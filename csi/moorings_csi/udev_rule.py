@@ -5,7 +5,6 @@ LVM skips logical volumes, but takes a LUKS mapping for a disk of the host. Sour
 
 from __future__ import annotations
 
-import subprocess
 from pathlib import Path
 
 from moorings_core import programs
@@ -28,6 +27,6 @@ def install() -> None:
         FILE.parent.mkdir(exist_ok=True)
         FILE.write_text(RULE)
         if udevadm := programs.find("udevadm"):  # without it, udev notices the file within seconds
-            subprocess.run([udevadm, "control", "--reload"], capture_output=True, timeout=RELOAD_SECONDS, check=True)
-    except (OSError, subprocess.SubprocessError) as error:
+            programs.run([udevadm, "control", "--reload"], timeout=RELOAD_SECONDS)
+    except OSError as error:
         log.warning("the host may activate LVM or RAID inside encrypted raw volumes", rule=str(FILE), error=str(error))

@@ -11,7 +11,6 @@ import itertools
 import os
 import shutil
 import socket
-import subprocess
 import tempfile
 import threading
 from collections import Counter
@@ -21,6 +20,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TypeVar
 
+from moorings_core import programs
 from moorings_core.kernel import bpf, rtnetlink
 from moorings_core.kernel.namespaces import call_in, enter
 
@@ -57,7 +57,7 @@ class Net:
 
     def add(self, name: str) -> str:
         """Make a namespace and return its file."""
-        subprocess.run(["ip", "netns", "add", f"{self.prefix}-{name}"], check=True)
+        programs.run(["ip", "netns", "add", f"{self.prefix}-{name}"], timeout=programs.GENEROUS_SECONDS)
         self.names.append(name)
         self.ip(name, "link set lo up")
         self.sysctl(name, "net.ipv4.ip_forward=0")  # new namespaces have it from the machine, where docker may have switched it on
@@ -66,12 +66,13 @@ class Net:
     def ip(self, name: str, *lines: str) -> None:
         """Run commands of `ip` in a namespace."""
         command = ["ip", "-n", f"{self.prefix}-{name}", "-batch", "-"]
-        done = subprocess.run(command, input="\n".join(lines), text=True, capture_output=True, check=False)
+        done = programs.run(command, input="\n".join(lines).encode(), timeout=programs.GENEROUS_SECONDS, check=False)
         assert done.returncode == 0, done.stderr
 
     def run(self, name: str, *command: str, check: bool = True) -> str:
         """Run a program in a namespace and return what it prints."""
-        done = subprocess.run(["ip", "netns", "exec", f"{self.prefix}-{name}", *command], capture_output=True, text=True, check=False)
+        words = ["ip", "netns", "exec", f"{self.prefix}-{name}", *command]
+        done = programs.run(words, timeout=programs.NO_LIMIT, check=False)  # only the test knows how long its command may take
         assert not check or done.returncode == 0, done.stderr
         return done.stdout
 
@@ -83,7 +84,7 @@ class Net:
         """Remove the namespaces."""
         for name in self.names:
             end_tunnel_daemons(self.path(name))
-            subprocess.run(["ip", "netns", "del", f"{self.prefix}-{name}"], check=True)
+            programs.run(["ip", "netns", "del", f"{self.prefix}-{name}"], timeout=programs.GENEROUS_SECONDS)
         if self._directory:
             shutil.rmtree(self._directory)
 

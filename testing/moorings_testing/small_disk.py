@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import os
-import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+
+from moorings_core import programs
 
 
 class SmallDisk:
@@ -34,8 +35,9 @@ class SmallDisk:
 def small_disk(path: Path, size: str) -> Iterator[SmallDisk]:
     """Mount a small file system on path, and take it away at the end. size: as in mount's options, "64m"."""
     path.mkdir(parents=True, exist_ok=True)
-    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", f"moorings-test-{os.getpid()}", str(path)], check=True)
+    command = ["mount", "-t", "tmpfs", "-o", f"size={size}", f"moorings-test-{os.getpid()}", str(path)]
+    programs.run(command, timeout=programs.GENEROUS_SECONDS)
     try:
         yield SmallDisk(path)
     finally:
-        subprocess.run(["umount", "--lazy", str(path)], check=True)
+        programs.run(["umount", "--lazy", path], timeout=programs.GENEROUS_SECONDS)

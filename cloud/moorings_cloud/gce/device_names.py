@@ -7,8 +7,9 @@ device-utils.go asks the same two programs.
 from __future__ import annotations
 
 import re
-import subprocess
 from pathlib import Path
+
+from moorings_core import programs
 
 DEVICES = Path("/dev")
 UDEV = Path("/lib/udev")
@@ -27,8 +28,8 @@ def name_of(device: Path) -> str:
     else:
         return ""
     try:
-        output = subprocess.run(command, capture_output=True, text=True, errors="replace", timeout=TIMEOUT, check=False).stdout
-    except (OSError, subprocess.TimeoutExpired):
+        output = programs.run(command, timeout=TIMEOUT, check=False).stdout
+    except OSError:
         return ""
     match = NAME.search(output)
     return match[1] if match else ""

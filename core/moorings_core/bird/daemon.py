@@ -8,7 +8,6 @@ from __future__ import annotations
 import fcntl
 import json
 import re
-import subprocess
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -157,14 +156,15 @@ class Bird:
         if not self._control.exists():
             return None
         command = with_initial_limit([program("birdc"), "-s", str(self._control), *words.split()])
-        done = subprocess.run(command, capture_output=True, timeout=PATIENCE, check=False)
-        return None if done.returncode else done.stdout.decode(errors="replace")
+        done = programs.run(command, timeout=PATIENCE, check=False)
+        return None if done.returncode else done.stdout
 
     @staticmethod
     def _run(name: str, *words: str) -> None:
-        done = subprocess.run(with_initial_limit([program(name), *words]), capture_output=True, text=True, timeout=PATIENCE, check=False)
-        if done.returncode:
-            raise NetworkError(f"bird: {(done.stderr or done.stdout).strip()}")
+        try:
+            programs.run(with_initial_limit([program(name), *words]), timeout=PATIENCE)
+        except programs.ProgramError as error:
+            raise NetworkError(f"bird: {error.reason}") from error
 
 
 def _names(known: dict[str, str], parts: dict[str, Part]) -> dict[str, str]:

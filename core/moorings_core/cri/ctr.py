@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import subprocess
 from pathlib import Path
 
+from moorings_core import programs
 from moorings_core.kernel.open_file_limit import with_initial_limit
 from moorings_core.ports.runtime import RuntimeFailure
 
@@ -17,10 +17,10 @@ def ctr(socket: Path, *arguments: str) -> None:
     """Run it in the namespace of CRI. Raises RuntimeFailure."""
     command = ["ctr", "--address", str(socket), "--namespace", NAMESPACE, *arguments]
     try:
-        done = subprocess.run(with_initial_limit(command), capture_output=True, text=True, check=False, timeout=SECONDS)
+        programs.run(with_initial_limit(command), timeout=SECONDS)
     except FileNotFoundError as error:
         raise RuntimeFailure("UNIMPLEMENTED", "image volumes and shared shims need containerd and its program ctr on the node") from error
-    except subprocess.TimeoutExpired as error:
+    except programs.ProgramTimeout as error:
         raise RuntimeFailure("DEADLINE_EXCEEDED", f"{' '.join(command)} took more than {SECONDS:g} s") from error
-    if done.returncode:
-        raise RuntimeFailure("UNKNOWN", done.stderr.strip().removeprefix("ctr: "))
+    except programs.ProgramError as error:
+        raise RuntimeFailure("UNKNOWN", error.reason.removeprefix("ctr: ")) from error

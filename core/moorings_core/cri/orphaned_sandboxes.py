@@ -11,11 +11,11 @@ import shutil
 import signal
 import socket as sockets
 import struct
-import subprocess
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from moorings_core import programs
 from moorings_core.kernel.open_file_limit import with_initial_limit
 from moorings_core.log import get_logger
 
@@ -60,15 +60,12 @@ def lost(running: Sequence[Shim], known: Collection[str], suspects: Collection[s
 
 
 def end(shim: Shim) -> None:
-    """Kill a shim unless it is shared, and have its program remove the sandbox's containers, mounts and cgroups.
-
-    Raises OSError, SubprocessError.
-    """
+    """Kill a shim unless it is shared, and have its program remove the sandbox's containers, mounts and cgroups. Raises OSError."""
     if not shim.shared:
         os.kill(shim.pid, signal.SIGKILL)
     if shim.bundle.exists():
         command = with_initial_limit([shim.program, "-namespace", shim.namespace, "-id", shim.id, "-bundle", str(shim.bundle), "delete"])
-        subprocess.run(command, cwd=shim.bundle, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, timeout=DELETE_SECONDS, check=True)
+        programs.run(command, cwd=shim.bundle, timeout=DELETE_SECONDS)
         shutil.rmtree(shim.bundle, ignore_errors=True)
     log.warning("orphaned sandbox killed", sandbox=shim.id)
 

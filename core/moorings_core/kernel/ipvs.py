@@ -8,12 +8,13 @@ from __future__ import annotations
 import contextlib
 import errno
 import socket
-import subprocess
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, NamedTuple
+
+from moorings_core import programs
 
 from . import sysctl
 from .namespaces import enter
@@ -38,9 +39,8 @@ class IpvsMissing(OSError):
 def is_there() -> bool:
     """Whether the kernel has virtual servers; a module is loaded if it can be."""
     if not PLACE.exists():
-        with contextlib.suppress(OSError, subprocess.SubprocessError):
-            command = with_initial_limit(["modprobe", "-a", "ip_vs", "ip_vs_rr"])
-            subprocess.run(command, capture_output=True, timeout=LOAD_SECONDS, check=False)
+        with contextlib.suppress(OSError):
+            programs.run(with_initial_limit(["modprobe", "-a", "ip_vs", "ip_vs_rr"]), timeout=LOAD_SECONDS)
     return PLACE.exists()
 
 

@@ -9,11 +9,11 @@ from __future__ import annotations
 import asyncio
 import os
 import shutil
-import signal
 import tempfile
 from collections.abc import Sequence
-from contextlib import suppress
 from pathlib import Path
+
+from moorings_core import programs
 
 from . import mounts
 from .open_file_limit import with_initial_limit
@@ -122,25 +122,16 @@ def below(directory: Path) -> list[str]:
 async def _run(seconds: float, *command: str) -> str:
     """Return a program's output; end it and all that it has started when its time is over. Raises RemoteMountError, NoAnswer."""
     with tempfile.TemporaryFile() as said:  # not a pipe: daemons that mount.nfs starts would hold it open
-        process = await asyncio.create_subprocess_exec(
-            *with_initial_limit(command),
-            env={**os.environ, "LC_ALL": "C"},
-            stdin=asyncio.subprocess.DEVNULL,
-            stdout=said,
-            stderr=said,
-            start_new_session=True,
-        )
+        words = with_initial_limit(command)
+        environment = {**os.environ, "LC_ALL": "C"}
         try:
-            async with asyncio.timeout(seconds):
-                code = await process.wait()
-        except TimeoutError:
+            done = await programs.run_async(
+                words, env=environment, stdout=said, stderr=said, start_new_session=True, timeout=seconds, check=False
+            )
+        except programs.ProgramTimeout:
             raise NoAnswer(f"{command[0]}: no answer for {seconds:g} s") from None
-        finally:
-            if process.returncode is None:
-                with suppress(ProcessLookupError):  # it has ended in this moment
-                    os.killpg(process.pid, signal.SIGKILL)
         said.seek(0)
         output = said.read().decode(errors="replace").strip()
-        if code:
-            raise RemoteMountError(output or f"{command[0]}: exit code {code}")
+        if done.returncode:
+            raise RemoteMountError(output or f"{command[0]}: exit code {done.returncode}")
         return output

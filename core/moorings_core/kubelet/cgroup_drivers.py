@@ -10,11 +10,11 @@ from __future__ import annotations
 
 import os
 import shutil
-import subprocess
 from contextlib import suppress
 from pathlib import Path
 from typing import Protocol
 
+from moorings_core import programs
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.runtime import Resources
@@ -104,7 +104,8 @@ class Systemd:
 
     def limit(self, path: str, limits: Resources) -> None:
         """Have systemd set the slice's properties until the machine ends."""
-        _systemctl("set-property", "--runtime", Path(path).name, *properties(limits, one=is_unified()))
+        command = ["systemctl", "set-property", "--runtime", Path(path).name, *properties(limits, one=is_unified())]
+        programs.run(command, timeout=SYSTEMCTL_SECONDS)
 
     def remove(self, path: str) -> None:
         """Stop the slice, and forget its properties. Stopping would kill its processes, which may be those of another runtime."""
@@ -113,7 +114,7 @@ class Systemd:
             return
         unit = Path(path).name
         try:
-            _systemctl("stop", unit)
+            programs.run(["systemctl", "stop", unit], timeout=SYSTEMCTL_SECONDS)
         except OSError as error:
             log.warning("stopping a slice failed", unit=unit, error=str(error))
         shutil.rmtree(CONTROL / f"{unit}.d", ignore_errors=True)
@@ -165,12 +166,3 @@ def _has_processes(path: str) -> bool:
                 if Path(directory, "cgroup.procs").read_text():
                     return True
     return False
-
-
-def _systemctl(*words: str) -> None:
-    try:
-        done = subprocess.run(["systemctl", *words], capture_output=True, text=True, check=False, timeout=SYSTEMCTL_SECONDS)
-    except subprocess.TimeoutExpired as error:
-        raise TimeoutError(f"systemctl {' '.join(words)} took more than {SYSTEMCTL_SECONDS:g} s") from error
-    if done.returncode:
-        raise OSError(f"systemctl {' '.join(words)}: {done.stderr.strip()}")

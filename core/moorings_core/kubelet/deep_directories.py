@@ -6,8 +6,9 @@ A pod can nest directories beyond PATH_MAX and beyond Python's recursion limit, 
 from __future__ import annotations
 
 import shutil
-import subprocess
 from pathlib import Path
+
+from moorings_core import programs
 
 COMMAND_SECONDS = 600.0
 
@@ -22,22 +23,12 @@ def remove(directory: Path) -> None:
     try:
         shutil.rmtree(directory)
     except RecursionError:
-        result = _run(directory, "rm", "-rf")
-        if result.returncode:
-            raise OSError(f"removing {directory} failed: {result.stderr[-200:]}") from None
+        programs.run(["rm", "-rf", "--one-file-system", "--", directory], timeout=COMMAND_SECONDS)
 
 
 def _total(directory: Path, unit: str) -> int:
-    result = _run(directory, "du", "--summarize", unit)
+    result = programs.run(["du", "--summarize", unit, "--one-file-system", "--", directory], timeout=COMMAND_SECONDS, check=False)
     total = result.stdout.partition("\t")[0]
     if not total.isdigit():  # not the exit code, which is also 1 if a file vanishes meanwhile
         raise OSError(f"measuring {directory} failed: {result.stderr[-200:]}")
     return int(total)
-
-
-def _run(directory: Path, *words: str) -> subprocess.CompletedProcess[str]:
-    command = [*words, "--one-file-system", "--", str(directory)]
-    try:
-        return subprocess.run(command, capture_output=True, text=True, errors="replace", check=False, timeout=COMMAND_SECONDS)
-    except subprocess.TimeoutExpired as error:
-        raise TimeoutError(f"{words[0]} took more than {COMMAND_SECONDS:g} s for {directory}") from error

@@ -15,7 +15,6 @@ from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from functools import partial
-from subprocess import SubprocessError
 
 from moorings_core.backoff import Backoff
 from moorings_core.client.events import EventRecorder
@@ -303,7 +302,7 @@ class PodWorkers:
                 self._look_at(uid)
             try:
                 await self._runtime.reap()
-            except (RuntimeFailure, OSError, SubprocessError) as error:
+            except (RuntimeFailure, OSError) as error:
                 log.warning("removing orphaned pods failed", error=str(error))
             await asyncio.sleep(LEFTOVER_SECONDS * self._settings.timing.polling)
 

@@ -6,7 +6,6 @@ It keeps no state: what is due follows from the names in the target, so restarts
 from __future__ import annotations
 
 import asyncio
-import subprocess
 import sys
 import time
 from collections.abc import Iterator
@@ -15,7 +14,7 @@ from pathlib import Path
 from prometheus_client.core import GaugeMetricFamily
 from prometheus_client.registry import Collector
 
-from moorings_core import problems
+from moorings_core import problems, programs
 from moorings_core.client.events import EventRecorder
 from moorings_core.kernel import parent_death_signal
 from moorings_core.kernel.anonymous_files import anonymous_file
@@ -42,8 +41,8 @@ class BackupSchedule(Collector):
                 self._newest = await self._back_up()
                 problems.clear("backups")
                 pause = min(self._newest + self._config.every - time.time(), self._config.every)
-            except (BackupNotWritten, OSError, TimeoutError) as error:
-                text = f"backup to {self._config.to} failed: {str(error) or 'it took more than an hour'}"
+            except (BackupNotWritten, OSError) as error:
+                text = f"backup to {self._config.to} failed: {error}"
                 log.warning("scheduled backup failed", error=text)
                 problems.report("backups", text)
                 events.event(about, "Warning", "BackupFailed", text)
@@ -58,14 +57,8 @@ class BackupSchedule(Collector):
         command = parent_death_signal.tied(["nice", sys.executable, "-m", f"{__package__}.scheduled_backup", str(self._data)])
         # A file in memory, because uvloop raises RuntimeError for a write to a pipe that it has closed.
         with anonymous_file("cluster.yaml", self._text.encode()) as path, Path(path).open("rb") as cluster_file:  # noqa: ASYNC230
-            process = await asyncio.create_subprocess_exec(*command, stdin=cluster_file, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-        try:
-            async with asyncio.timeout(LONGEST_SECONDS):
-                output, errors = await process.communicate()
-        finally:
-            if process.returncode is None:
-                process.kill()
-                await process.wait()
-        if process.returncode:
-            raise BackupNotWritten(errors.decode(errors="replace").strip().rpartition("\n")[2] or f"exit code {process.returncode}")
-        return float(output)
+            try:
+                done = await programs.run_async(command, stdin=cluster_file, timeout=LONGEST_SECONDS)
+            except programs.ProgramError as error:
+                raise BackupNotWritten(error.reason.rpartition("\n")[2]) from error
+        return float(done.stdout)

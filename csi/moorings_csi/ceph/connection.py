@@ -10,11 +10,8 @@ import errno
 import json
 import os
 import re
-import signal
-import subprocess
 import tempfile
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -109,10 +106,11 @@ class Ceph:
                 raise FailedPrecondition(f"{name} is not installed on this node")
             descriptors = [int(os.path.basename(file))]
             words = with_initial_limit([program, *arguments])
-            process = subprocess.Popen(
-                words, stdin=subprocess.DEVNULL, stdout=output, stderr=errors, pass_fds=descriptors, start_new_session=True
-            )
-            code = _wait(process, seconds)
+            options: dict[str, Any] = {"stdout": output, "stderr": errors, "pass_fds": descriptors, "start_new_session": True}
+            try:
+                code = programs.run(words, timeout=seconds, check=False, **options).returncode
+            except programs.ProgramTimeout:
+                code = None
             output.seek(0)
             errors.seek(0)
             if code == 0:
@@ -148,17 +146,6 @@ class Ceph:
         checks = self.query("ceph", "health")["checks"].values()
         health = "; ".join(check["summary"]["message"] for check in checks)
         return Unavailable(f"Ceph's monitors answer, but its OSDs or MDS don't: {health or 'it reports no problem yet'}")
-
-
-def _wait(process: subprocess.Popen[bytes], seconds: float | None) -> int | None:
-    """Return the exit code, None for a process that had to be killed."""
-    try:
-        return process.wait(seconds)
-    except subprocess.TimeoutExpired:
-        with suppress(ProcessLookupError):
-            os.killpg(process.pid, signal.SIGKILL)
-        process.wait()
-        return None
 
 
 def _errno(text: str) -> int:

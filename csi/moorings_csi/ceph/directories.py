@@ -14,13 +14,12 @@ from __future__ import annotations
 import errno
 import os
 import shutil
-import subprocess
 import time
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from moorings_core import atomic_files
+from moorings_core import atomic_files, programs
 from moorings_core.kernel.parent_death_signal import tied
 from moorings_csi.errors import NameTaken, NoSuchVolume, StorageError
 from moorings_csi.failpoints import failpoint
@@ -151,10 +150,10 @@ def _fill(root: Path, volume: Id, source: Id | None) -> None:
         frozen = frozen / ".snap" / volume.name
         frozen.mkdir(exist_ok=True)
     command = tied(["cp", "--archive", "--sparse=always", "--no-target-directory", "--", str(frozen / DATA), str(target)])
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, check=False)
+    done = programs.run(command, timeout=programs.NO_LIMIT, check=False)  # its time grows with the data, as does that of sync
     if done.returncode:
-        raise StorageError(f"copying {source} failed: {done.stderr[-500:].decode(errors='replace').strip()}")
-    subprocess.run(["sync", "--file-system", str(target)], check=True)
+        raise StorageError(f"copying {source} failed: {done.stderr[-500:].strip()}")
+    programs.run(["sync", "--file-system", target], timeout=programs.NO_LIMIT)
     failpoint("clone.made")
 
 
@@ -176,7 +175,7 @@ def _remove_if_unused(home: Path) -> None:
 def _remove_tree(top: Path) -> None:
     """Remove a tree, also if a pod has made snapshots in it."""
     command = tied(["rm", "--recursive", "--force", "--one-file-system", "--", str(top)])
-    if subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, check=False).returncode == 0:
+    if programs.run(command, timeout=programs.NO_LIMIT, check=False).returncode == 0:  # its time grows with the data
         return
     for directory, _, _ in os.walk(top):
         for snapshot in Path(directory, ".snap").iterdir():

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import shutil
-import subprocess
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -21,7 +20,7 @@ DEVICES = Path("/sys/bus/rbd/devices")
 def is_available() -> bool:
     """Whether this kernel has the client; its module is loaded where there is one."""
     if not DEVICES.exists() and shutil.which("modprobe"):
-        subprocess.run(["modprobe", "-q", "rbd"], stdin=subprocess.DEVNULL, capture_output=True, check=False)
+        programs.run(["modprobe", "-q", "rbd"], timeout=programs.GENEROUS_SECONDS, check=False)
     return DEVICES.exists()
 
 
@@ -63,7 +62,7 @@ class KernelMapping:
         if device is None:
             return False
         command = [programs.find("rbd") or "rbd", "-c", os.devnull, "device", "unmap", str(device), "--options", "noudev"]
-        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+        done = programs.run(command, timeout=programs.NO_LIMIT, check=False)  # it waits for the device's pending writes
         if done.returncode:
             raise FailedPrecondition(f"{device} of {self.image} can't be unmapped: {' '.join(done.stderr.split())}")
         return True

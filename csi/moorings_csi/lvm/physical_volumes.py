@@ -5,7 +5,6 @@ from __future__ import annotations
 import errno
 import os
 import secrets
-import subprocess
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
@@ -36,7 +35,7 @@ def add(group: VolumeGroup, devices: Sequence[Path]) -> list[str]:
         for device in devices:
             try:
                 _add(group, device, devices)
-            except (StorageError, OSError, subprocess.TimeoutExpired) as error:
+            except (StorageError, OSError) as error:
                 refusals.append(f"{device} was not added to volume group {group.name}: {error}")
     return refusals
 
@@ -111,7 +110,7 @@ def _require_blank(device: Path) -> None:
 
 def _signatures(device: Path) -> str:
     command = [programs.find("wipefs") or "wipefs", "--no-act", "--noheadings", "--output", "TYPE", str(device)]
-    result = subprocess.run(command, capture_output=True, text=True, timeout=PROBE_SECONDS, check=False)
+    result = programs.run(command, timeout=PROBE_SECONDS, check=False)
     if result.returncode:
         raise FailedPrecondition(f"it can't be checked for data: {result.stderr.strip()}")
     return ", ".join(sorted(set(result.stdout.split())))

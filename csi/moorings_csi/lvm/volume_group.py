@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import subprocess
 import threading
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -81,24 +80,24 @@ class VolumeGroup:
         private = ["--devices", str(self.only_device), "--config", PRIVATE_CONFIG] if self.only_device else []
         with self.locked():
             result = self._execute(command, *private, *arguments)
-            if result.returncode and AMBIGUOUS.encode() in result.stderr and (devices := self._host_devices()):
+            if result.returncode and AMBIGUOUS in result.stderr and (devices := self._host_devices()):
                 result = self._execute(command, "--devices", ",".join(devices), *arguments)
         if result.returncode:
-            message = f"{command}: {' '.join(result.stderr.decode(errors='replace').split())[-400:]}"
+            message = f"{command}: {' '.join(result.stderr.split())[-400:]}"
             raise PoolFull(message) if any(words in message.lower() for words in NO_SPACE) else Unavailable(message)
-        return result.stdout.decode(errors="replace")
+        return result.stdout
 
-    def _execute(self, *arguments: str) -> subprocess.CompletedProcess[bytes]:
+    def _execute(self, *arguments: str) -> programs.Result:
         if self._lock_file.closed:
             raise Unavailable("the driver has stopped")
         words = with_initial_limit([programs.find("lvm") or "lvm", *arguments])
         environment = device_mapper.tool_environment() | {"LVM_SUPPRESS_FD_WARNINGS": "1"}
-        return subprocess.run(words, stdin=self._lock_file, capture_output=True, env=environment, start_new_session=True, check=False)
+        return programs.run(words, stdin=self._lock_file, env=environment, start_new_session=True, timeout=programs.NO_LIMIT, check=False)
 
     def _host_devices(self) -> list[str]:
         """Return the physical volumes of groups with this name, without those that pods have made inside encrypted volumes."""
         output = self._execute("pvs", "--noheadings", "--options", "pv_name", "--select", f'vg_name="{self.name}"').stdout
-        devices = filter(block_devices.is_present, output.decode(errors="replace").split())
+        devices = filter(block_devices.is_present, output.split())
         return [device for device in devices if not device_mapper.name_of(os.stat(device).st_rdev).startswith(device_mapper.LUKS_PREFIX)]
 
     def report(self, command: str, fields: str, *arguments: str) -> Sequence[Mapping[str, str]]:

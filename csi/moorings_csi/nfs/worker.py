@@ -7,9 +7,10 @@ from __future__ import annotations
 
 import json
 import os
-import subprocess
 import sys
 from typing import Literal, TypedDict
+
+from moorings_core import programs
 
 from . import directories
 
@@ -31,10 +32,10 @@ def perform(action: str, export: str, options: str, name: str, size: str) -> Out
     """Mount the export and do an action."""
     command = ["mount", "-t", "nfs", "-o", options, "--", export, MOUNT_POINT]
     try:
-        mounting = subprocess.run(command, stdout=sys.stderr, timeout=MOUNT_SECONDS, check=False)
-    except subprocess.TimeoutExpired:
+        programs.run(command, stdout=sys.stderr, stderr=sys.stderr, timeout=MOUNT_SECONDS)
+    except programs.ProgramTimeout:
         return Outcome(unreachable=f"the server did not answer within {MOUNT_SECONDS} s")
-    if mounting.returncode:
+    except programs.ProgramError:
         return Outcome(unreachable="it can't be mounted")
     os.umask(0o022)
     try:

@@ -42,7 +42,7 @@ class AccessLog:
         reading, writing = os.pipe()
         with open(writing, "wb"):
             with open(reading, "rb") as source, self.path.open("ab") as file:
-                subprocess.run(append, stdin=source, stdout=file, stderr=subprocess.DEVNULL, cwd="/", timeout=10, check=True)
+                programs.run(append, stdin=source, stdout=file, stderr=subprocess.DEVNULL, cwd="/", timeout=10)
             with suppress(PermissionError):
                 fcntl.fcntl(writing, fcntl.F_SETPIPE_SZ, PIPE_BYTES)
             yield writing

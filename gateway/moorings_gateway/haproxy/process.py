@@ -57,8 +57,7 @@ class Process:
         command = [*LOG_AS_3, program(), "-D", "-f", str(self._configuration), "-p", str(self._pid)]
         if old := self.running():
             command += [*(["-x", str(self.directory / SOCKET)] if self._listens() else []), "-sf", str(old)]
-        command = without_oom_protection(command)
-        done = subprocess.run(command, cwd=self.directory, stdin=log, capture_output=True, text=True, timeout=START_SECONDS, check=False)
+        done = programs.run(without_oom_protection(command), cwd=self.directory, stdin=log, timeout=START_SECONDS, check=False)
         if done.returncode:
             raise HaproxyError(f"haproxy does not start with {self._configuration}: {done.stderr.strip()[-2000:]}")
 

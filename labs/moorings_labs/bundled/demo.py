@@ -11,6 +11,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+from moorings_core import programs
 from moorings_core.ports.errors import MooringsError
 from moorings_core.terminal.progress import say, step
 from moorings_labs.cluster import Cluster
@@ -51,7 +52,7 @@ def demo(lab: Cluster) -> None:
     """Make the lab and show what it does."""
     kubectl_program.require()
     command = [sys.executable, "-m", "moorings_core.cli", "up", "-f", str(place("topologies") / "demo.yaml"), "--name", lab.name]
-    if subprocess.run(command, check=False).returncode != 0:
+    if programs.run(command, stdin=None, stdout=None, stderr=None, timeout=programs.NO_LIMIT, check=False).returncode:  # `up` limits itself
         raise NotUp("the lab did not come up")
     with step("kubectl apply of the example hello, and wait"):
         lab.kubectl("apply", "-f", str(place("examples") / "hello"))

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import re
-import subprocess
 import sys
 from collections.abc import Sequence
 
+from moorings_core import programs
 from moorings_core.terminal.progress import say, step
 from moorings_labs.cluster import Cluster
 from moorings_labs.host import kubectl_program
@@ -25,7 +25,8 @@ def demo(name: str, platforms: Sequence[str]) -> None:
     for like in platforms:
         say(f"\nThe shop on a platform like {like}")
         lab = Cluster(f"{name}-{like}")
-        if subprocess.run([sys.executable, "-m", "moorings_core.cli", "up", lab.name, "--like", like], check=False).returncode:
+        command = [sys.executable, "-m", "moorings_core.cli", "up", lab.name, "--like", like]  # it limits itself
+        if programs.run(command, stdin=None, stdout=None, stderr=None, timeout=programs.NO_LIMIT, check=False).returncode:
             raise NotUp("the lab did not come up")
         _show_shop(lab)
     say("\nWhen you are done:\n" + "\n".join(f"  moorings down {name}-{like}" for like in platforms))

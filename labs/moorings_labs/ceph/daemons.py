@@ -9,7 +9,6 @@ import base64
 import os
 import shutil
 import struct
-import subprocess
 import uuid
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -144,10 +143,6 @@ def _keyring_entry(name: str) -> str:
 
 def _run(command: Sequence[str]) -> str:
     try:
-        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=COMMAND_SECONDS, check=False)
-    except (OSError, subprocess.TimeoutExpired) as error:
+        return programs.run(command, timeout=COMMAND_SECONDS).stdout
+    except OSError as error:
         raise LabCephError(f"the lab's Ceph: {error}") from error
-    if done.returncode:
-        last_lines = "\n".join(done.stderr.splitlines()[-5:])
-        raise LabCephError(f"the lab's Ceph: `{' '.join(command)}` ended with exit code {done.returncode}:\n{last_lines}")
-    return done.stdout

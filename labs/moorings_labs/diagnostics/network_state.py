@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -57,8 +56,7 @@ def _output(netns: str, command: str) -> bytes:
     if program is None:
         return b"(not installed)\n"
     try:
-        words = ["nsenter", f"--net={netns}", program, *arguments]
-        result = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, timeout=COMMAND_SECONDS, check=False)
-    except subprocess.TimeoutExpired:
+        result = programs.run(["nsenter", f"--net={netns}", program, *arguments], timeout=COMMAND_SECONDS, check=False)
+    except programs.ProgramTimeout:
         return b"(timed out)\n"
-    return result.stdout + result.stderr + (b"(exit code %d)\n" % result.returncode if result.returncode else b"")
+    return result.stdout_bytes + result.stderr.encode() + (b"(exit code %d)\n" % result.returncode if result.returncode else b"")

@@ -9,10 +9,10 @@ from __future__ import annotations
 
 import os
 import shutil
-import subprocess
 import time
 from contextlib import suppress
 
+from moorings_core import programs
 from moorings_core.atomic_files import sync_directory
 from moorings_core.kernel import filesystems, loop_devices, mounts
 from moorings_labs.file_lock import exclusive
@@ -76,7 +76,7 @@ def _make(disk: Disk, size: int) -> None:
     unfinished.unlink(missing_ok=True)  # the mkfs of a killed command may still write to it
     unfinished.touch(mode=0o600)
     os.truncate(unfinished, size)
-    result = subprocess.run([*MKFS, "-d", content, unfinished], capture_output=True, text=True, check=False)
+    result = programs.run([*MKFS, "-d", content, unfinished], timeout=programs.NO_LIMIT, check=False)  # its time grows with the disk
     if result.returncode:
         raise DiskError(f"creating the disk of {disk.node} in {disk.directory} failed: {result.stderr.strip()}")
     shutil.rmtree(content)

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import os
 import re
-import subprocess
 from pathlib import Path
 
 from moorings_core import programs
@@ -34,4 +33,4 @@ def libraries(program: Path) -> dict[str, Path]:
 
 def _linkage(program: Path) -> str:
     """Run ldd(1), which fails for a static program, without the caller's LD_LIBRARY_PATH: containers will not have it."""
-    return subprocess.run(["ldd", program], env={"PATH": os.defpath}, capture_output=True, text=True, check=False, timeout=10).stdout
+    return programs.run(["ldd", program], env={"PATH": os.defpath}, timeout=10, check=False).stdout

@@ -5,9 +5,9 @@ from __future__ import annotations
 import functools
 import re
 import shutil
-import subprocess
 from pathlib import Path
 
+from moorings_core import programs
 from moorings_core.ports.errors import MooringsError
 
 CONTROLLERS = Path("/sys/fs/cgroup/unified/cgroup.controllers")
@@ -35,7 +35,7 @@ def _is_too_old(crun: str) -> bool:
 
 
 def _version(name: str) -> tuple[int, ...]:
-    printed = subprocess.run([name, "--version"], capture_output=True, text=True, check=False, timeout=10).stdout
+    printed = programs.run([name, "--version"], timeout=10, check=False).stdout
     found = re.search(r"\d+(\.\d+)+", printed)
     return tuple(map(int, found[0].split("."))) if found else ()
 

@@ -7,10 +7,10 @@ Documentation/filesystems/overlayfs.rst; containerd's docs/snapshotters.
 from __future__ import annotations
 
 import functools
-import subprocess
 import tempfile
 from pathlib import Path
 
+from moorings_core import programs
 from moorings_labs import layout
 
 MOUNT_SECONDS = 10.0
@@ -33,7 +33,9 @@ def refusal(directory: Path) -> str:
                 path.mkdir()
             options = f"lowerdir={lower},upperdir={upper},workdir={work}"
             command = ["unshare", "--mount", "mount", "-t", "overlay", "overlay", "-o", options, str(merged)]
-            done = subprocess.run(command, capture_output=True, check=False, timeout=MOUNT_SECONDS)
+            done = programs.run(command, timeout=MOUNT_SECONDS, check=False)
+    except programs.ProgramTimeout:
+        raise  # a busy machine must not change the snapshotter
     except OSError as error:
         return f"{place} cannot be written to ({error.strerror})"
     return "" if done.returncode == 0 else f"{place} can't hold the upper layer of an overlay (is it on an overlay itself?)"

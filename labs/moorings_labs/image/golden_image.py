@@ -13,6 +13,7 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
+from moorings_core import programs
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.runtime import SHIM_GROUP
 from moorings_labs import layout
@@ -114,7 +115,7 @@ def directory() -> Path:
             try:
                 image_archive.busybox_archive(archive)
             except OSError as error:
-                raise GoldenImageError(f"{path.parent}: the base images cannot be written: {error.strerror}") from error
+                raise GoldenImageError(f"{path.parent}: the base images cannot be written: {error.strerror or error}") from error
             _build(Path(temporary) / "containerd", Path(temporary), archive)
             try:
                 (Path(temporary) / "containerd").rename(path)
@@ -138,14 +139,14 @@ def copy(source: Path, target: Path) -> None:
         return
     temporary = target.with_suffix(".copying")
     shutil.rmtree(temporary, ignore_errors=True)
-    subprocess.run(["cp", "-a", "--reflink=auto", str(source), str(temporary)], check=True, timeout=60)
+    programs.run(["cp", "-a", "--reflink=auto", source, temporary], timeout=60)
     temporary.rename(target)
 
 
 def _key() -> str:
     """Name what the directory depends on: containerd, busybox, and how images are written."""
     try:
-        version = subprocess.run(["containerd", "--version"], capture_output=True, check=True, timeout=10).stdout
+        version = programs.run(["containerd", "--version"], timeout=10).stdout_bytes
     except FileNotFoundError:
         raise GoldenImageError("containerd is missing: `make setup`, or apt-get install containerd") from None
     parts = (version, image_archive.fingerprint(), CONTAINERD.encode(), snapshotter.snapshotter().encode())
@@ -170,7 +171,7 @@ def _build(root: Path, work: Path, archive: Path) -> None:
         _await_socket(socket, process, log)
         words = ["images", "import", "--snapshotter", snapshotter.snapshotter(), str(archive)]
         command = ["ctr", "--address", str(socket), "--namespace", "k8s.io", *words]
-        done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
+        done = programs.run(command, timeout=60, check=False)
         if done.returncode != 0:
             raise GoldenImageError(f"importing the base images failed: {done.stderr.strip()}")
     finally:

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import re
 import shutil
-import subprocess
 from pathlib import Path
 
+from moorings_core import programs
 from moorings_core.ports.errors import MooringsError
 
 NAME = re.compile(r"[A-Za-z0-9][\w.:/@-]{0,511}", re.ASCII)
@@ -41,8 +41,8 @@ def save(name: str, target: Path) -> None:
     """Write an image of this machine to an archive. Raises NoSuchImage, NotSaved. Blocks."""
     command = find(name, target)
     try:
-        done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=SAVE_SECONDS)
-    except subprocess.TimeoutExpired:
+        done = programs.run(command, timeout=SAVE_SECONDS, check=False)
+    except programs.ProgramTimeout:
         raise NotSaved(f"{command[0]} did not write {name} within {SAVE_SECONDS:.0f}s") from None
     if done.returncode != 0:
         raise NotSaved(f"{command[0]} has {name} but does not write it to {target.parent}: {_last(done)}")
@@ -88,12 +88,12 @@ def _containerd(name: str, target: Path, looked: list[str]) -> list[str]:
     return []
 
 
-def _run(*command: str) -> subprocess.CompletedProcess[str]:
+def _run(*command: str) -> programs.Result:
     try:
-        return subprocess.run(command, capture_output=True, text=True, check=False, timeout=LOOK_SECONDS)
-    except subprocess.TimeoutExpired:
-        return subprocess.CompletedProcess(command, 1, "", "it does not answer")
+        return programs.run(command, timeout=LOOK_SECONDS, check=False)
+    except programs.ProgramTimeout:
+        return programs.Result(1, b"", "it does not answer")
 
 
-def _last(done: subprocess.CompletedProcess[str]) -> str:
+def _last(done: programs.Result) -> str:
     return " ".join((done.stderr.strip().splitlines() or [""])[-1].split())

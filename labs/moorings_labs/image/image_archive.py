@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import IO
 
+from moorings_core import programs
 from moorings_core.ports.errors import MooringsError
 from moorings_labs.host import busybox
 
@@ -87,7 +88,7 @@ def fingerprint() -> bytes:
 
 
 def _layer(files: Mapping[str, Path]) -> bytes:
-    applets = subprocess.run([str(BUSYBOX), "--list-full"], capture_output=True, text=True, check=True).stdout.split()
+    applets = programs.run([BUSYBOX, "--list-full"], timeout=programs.GENEROUS_SECONDS).stdout.split()
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w") as layer:
         for directory in ("bin", "sbin", "usr", "usr/bin", "usr/sbin", "etc", "tmp", "root", "var", "dev", "proc", "sys"):

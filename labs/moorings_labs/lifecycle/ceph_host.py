@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import json
-import subprocess
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field, replace
 
-from moorings_core import atomic_files
+from moorings_core import atomic_files, programs
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NAMESPACES, SECRETS
 from moorings_core.ports.cluster import LabNode, StorageConfig
@@ -94,7 +93,7 @@ def _entered(lab: Lab) -> Daemons:
     ceph = replace(daemons_of(lab.layout), prefix=node_namespaces.enter(lab.layout, HOST))
     if root_plan.claim_own_roots(lab.layout):  # else /etc is the machine's
         link = 'mkdir -p /etc/ceph && ln -sf "$0" /etc/ceph/ceph.conf'
-        subprocess.run([*ceph.prefix, "sh", "-c", link, str(ceph.configuration)], stdin=subprocess.DEVNULL, check=True)
+        programs.run([*ceph.prefix, "sh", "-c", link, ceph.configuration], timeout=programs.GENEROUS_SECONDS)
     return ceph
 
 

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-import subprocess
 import tempfile
 from collections.abc import Sequence
 from pathlib import Path
 
+from moorings_core import programs
 from moorings_core.moved_modules import names_moved_to
 from moorings_labs.disks.disk import Disk
 from moorings_labs.host import snapshotter
@@ -53,11 +53,11 @@ async def _import(plan: NodePlan, archive: Path) -> None:
     bound = IMPORT_SECONDS + archive.stat().st_size / IMPORT_BYTES_PER_SECOND
     with image_archive.unpacked(archive) as file:  # a node has another working directory, and a /tmp of its own
         try:
-            done = await asyncio.to_thread(subprocess.run, [*inside, *command], stdin=file, capture_output=True, check=False, timeout=bound)
-        except subprocess.TimeoutExpired:
+            done = await asyncio.to_thread(programs.run, [*inside, *command], stdin=file, timeout=bound, check=False)
+        except programs.ProgramTimeout:
             raise LabTimeout(f"node {plan.node.name}: importing {archive.name} did not finish within {bound:.0f}s") from None
     if done.returncode != 0:
-        raise LabError(f"node {plan.node.name}: importing {archive.name} failed: {done.stderr.decode(errors='replace').strip()}")
+        raise LabError(f"node {plan.node.name}: importing {archive.name} failed: {done.stderr.strip()}")
     await asyncio.to_thread(Disk(plan.layout, plan.node.name).sync)  # containerd does not sync the layers that it unpacks
 
 

@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import asyncio
 import json
 from collections.abc import Sequence
-from contextlib import suppress
 from ipaddress import ip_network
-from subprocess import DEVNULL, PIPE
 
 from moorings_cloud.metal.eligibility import Nodes
+from moorings_core import programs
 from moorings_core.ports.objects import Object
 from moorings_labs.host import kubectl_program
 from moorings_labs.lab import Lab, LabError
@@ -22,11 +20,11 @@ WORKLOADS = ("Deployment", "StatefulSet", "DaemonSet")
 async def apply(lab: Lab, paths: Sequence[str], timeout: float) -> None:
     """Apply files and directories, each once those before it are ready. Raises LabError, NoKubectl."""
     for path in paths:
-        applied = json.loads(await _kubectl(lab, "apply", "-f", path, "-o", "json"))
+        applied = json.loads(await _kubectl(lab, "apply", "-f", path, "-o", "json", wait=timeout))
         objects: list[Object] = applied["items"] if applied["kind"] == "List" else [applied]
         for item in objects:
             if words := _wait_command(lab, item):
-                await _kubectl(lab, *words, *_reference(item), f"--timeout={timeout:g}s")
+                await _kubectl(lab, *words, *_reference(item), f"--timeout={timeout:g}s", wait=timeout)
         if convergence.is_peered(lab, lab.config.cloud.parameters):
             for service in filter(_is_load_balancer, objects):
                 await convergence.of_announcements(lab, await _announcers(lab, service), timeout)
@@ -61,14 +59,9 @@ async def _announcers(lab: Lab, service: Object) -> dict[str, list[str]]:
     return {str(ip_network(ingress["ip"])): names for ingress in service["status"]["loadBalancer"]["ingress"]}
 
 
-async def _kubectl(lab: Lab, *words: str) -> bytes:
+async def _kubectl(lab: Lab, *words: str, wait: float = 0) -> bytes:
     command = [kubectl_program.require(), f"--kubeconfig={lab.layout.kubeconfig}", f"--cache-dir={lab.layout.run}/kubectl", *words]
-    child = await asyncio.create_subprocess_exec(*command, stdin=DEVNULL, stdout=PIPE, stderr=PIPE)
-    try:
-        output, errors = await child.communicate()
-    finally:
-        with suppress(ProcessLookupError):
-            child.kill()
-    if child.returncode:
-        raise LabError(f"lab.manifests: `kubectl {' '.join(words)}` failed: {errors.decode(errors='replace').strip()}")
-    return output
+    done = await programs.run_async(command, timeout=wait + programs.GENEROUS_SECONDS, check=False)
+    if done.returncode:
+        raise LabError(f"lab.manifests: `kubectl {' '.join(words)}` failed: {done.stderr.strip()}")
+    return done.stdout_bytes

@@ -6,12 +6,12 @@ The state goes last: a removal that was interrupted is one that `down` finishes.
 from __future__ import annotations
 
 import shutil
-import subprocess
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
 
+from moorings_core import programs
 from moorings_core.kernel.mounts import mount_table
 from moorings_core.ports.errors import MooringsError
 from moorings_labs.disks.disk import Disk, disks_of
@@ -108,7 +108,7 @@ def finish(name: str) -> None:
 
 def _delete_disk(path: Path) -> None:
     """Delete by `rm`: threads that do it themselves spend more time on the GIL than on files. `remove` reports what is left."""
-    subprocess.run(["rm", "-rf", "--one-file-system", "--", path], stderr=subprocess.DEVNULL, check=False)
+    programs.run(["rm", "-rf", "--one-file-system", "--", path], timeout=programs.NO_LIMIT, check=False)  # its time grows with the data
 
 
 def _delete(path: Path) -> None:

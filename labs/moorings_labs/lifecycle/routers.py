@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import re
-import subprocess
 from collections.abc import Sequence
 from pathlib import Path
 
-from moorings_core import atomic_files
+from moorings_core import atomic_files, programs
 from moorings_core.bird.daemon import program
 from moorings_core.kernel.nftables import libnftables
 from moorings_labs.lab import Lab, LabError
@@ -51,8 +50,8 @@ def hold_timers(layout: Layout, router: Device, timeout: float) -> dict[str, flo
     question = f'show protocols all "{router_configuration.ROUTER_SESSIONS}"'
     command = [program("birdc"), "-s", str(_control_socket(layout, router)), question]
     try:
-        answer = subprocess.run(command, capture_output=True, text=True, timeout=timeout, check=False).stdout
-    except subprocess.TimeoutExpired:
+        answer = programs.run(command, timeout=timeout, check=False).stdout
+    except programs.ProgramTimeout:
         return {}
     sessions = re.finditer(r"^(\S+) +BGP .*\n(?: .*\n)*? +Hold timer: +([\d.]+)/", answer, re.MULTILINE)
     return {session[1]: float(session[2]) for session in sessions}

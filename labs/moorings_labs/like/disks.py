@@ -6,11 +6,11 @@ Source of the names: "Use symbolic links to access disks" (Google Cloud); "Map A
 from __future__ import annotations
 
 import os
-import subprocess
 import threading
 from collections.abc import Mapping
 from pathlib import Path
 
+from moorings_core import programs
 from moorings_core.kernel import loop_devices
 from moorings_labs.host.volume_loops import CLOUD_DISKS
 from moorings_labs.layout import Layout
@@ -61,7 +61,7 @@ class Disks:
             partial = file.with_suffix(".partial")
             partial.write_bytes(b"")
             if source and source.exists():
-                subprocess.run(["cp", "--sparse=always", "--reflink=auto", source, partial], check=True)
+                programs.run(["cp", "--sparse=always", "--reflink=auto", source, partial], timeout=programs.NO_LIMIT)  # a disk of any size
             partial.rename(file)
         if file.stat().st_size < disk.size:
             os.truncate(file, disk.size)

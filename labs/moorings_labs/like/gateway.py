@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import subprocess
 from collections.abc import Iterable
 
+from moorings_core import programs
 from moorings_labs.lab import Lab
 from moorings_labs.layout import Layout
 from moorings_labs.networking.network import NETNS, NetworkError
@@ -40,7 +40,7 @@ def batch(layout: Layout, lines: Iterable[str], namespace: str = "") -> None:
 def run(layout: Layout, *command: str, text: str = "", namespace: str = "") -> str:
     """Run a program in the router, or in another namespace, and return its output. Raises NetworkError."""
     entry = ["nsenter", f"--net={NETNS / (namespace or layout.switch)}"]
-    done = subprocess.run([*entry, *command], input=text, capture_output=True, text=True, check=False, timeout=60)
+    done = programs.run([*entry, *command], input=text.encode(), timeout=60, check=False)
     if done.returncode:
         raise NetworkError(f"{' '.join(command)}: {done.stderr.strip()}\n{text}")
     return done.stdout

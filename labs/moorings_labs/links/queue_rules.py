@@ -6,7 +6,6 @@ conntrack entries. They have no --queue-bypass, so a link whose relay is dead ca
 
 from __future__ import annotations
 
-import subprocess
 from contextlib import suppress
 
 from moorings_core import programs
@@ -62,9 +61,7 @@ def _run(program: str, verb: str, direction: Direction) -> bool:
     match = ["--match", "physdev", "--physdev-in"] if direction.is_bridged else ["--in-interface"]
     rule = [*match, receiver.interface, "--jump", "NFQUEUE", "--queue-num", str(direction.queue)]
     command = [programs.find(program) or program, "--wait", "--table", "raw", verb, "PREROUTING", *rule]
-    result = namespaces.call_in(
-        receiver.netns, lambda: subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_SECONDS, check=False)
-    )
+    result = namespaces.call_in(receiver.netns, lambda: programs.run(command, timeout=TIMEOUT_SECONDS, check=False))
     if result.returncode and verb != "--check":
         raise LinkError(f"{receiver}: the kernel has no netem, and {program} refuses the relay's rule: {result.stderr.strip()}")
     return result.returncode == 0

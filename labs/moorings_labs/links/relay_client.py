@@ -7,12 +7,12 @@ import os
 import signal
 import socket
 import struct
-import subprocess
 import sys
 import time
 from contextlib import suppress
 from pathlib import Path
 
+from moorings_core import programs
 from moorings_core.restarts import code_stamp
 
 from .directions import Counters
@@ -44,7 +44,8 @@ def start(directory: Path) -> None:
     with _socket() as listener, (directory / LOG).open("ab") as log, code_stamp.mark_for_child() as mark:
         listener.bind(str(directory / SOCKET))
         command = [sys.executable, "-P", "-m", "moorings_labs.links.relay", str(directory)]
-        subprocess.run(command, stdin=listener.fileno(), stdout=log, stderr=log, start_new_session=True, pass_fds=[mark], check=False)
+        limit = programs.GENEROUS_SECONDS
+        programs.run(command, stdin=listener, stdout=log, stderr=log, start_new_session=True, pass_fds=[mark], timeout=limit, check=False)
     deadline = time.monotonic() + TIMEOUT_SECONDS
     while not pid(directory) and time.monotonic() < deadline:
         time.sleep(POLL_SECONDS)

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import socket
-import subprocess
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 
 from moorings_cni.transports.underlay import send_gratuitous_arp
+from moorings_core import programs
 from moorings_core.kernel.namespaces import call_in, is_netns
 from moorings_core.kernel.rtnetlink import connect
 from moorings_core.kernel.rtnetlink.messages import delete_link
@@ -118,7 +118,7 @@ async def remove_namespaces(*names: str) -> None:
     if lines := [f"netns delete {name}" for name in names if (NETNS / name).exists()]:
         outer = netns_exec.outer_mount_namespace()  # under `ip netns exec` a name has a second mount, which is out of reach from there
         command = [*(["nsenter", f"--mount={outer}"] if outer else []), "ip", "-batch", "-"]
-        result = await asyncio.to_thread(subprocess.run, command, input="\n".join(lines), capture_output=True, text=True, timeout=30)
+        result = await asyncio.to_thread(programs.run, command, input="\n".join(lines).encode(), timeout=30, check=False)
         if result.returncode:
             raise NetworkError(result.stderr.strip())
 

@@ -12,6 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
+from moorings_core import programs
 from moorings_core.kernel import mounts, parent_death_signal
 from moorings_core.ports.errors import MooringsError
 from moorings_labs.host import cgroups
@@ -64,9 +65,10 @@ def fork_all(plans: Sequence[NodePlan]) -> None:
     plans = [plan for plan in plans if not pid_of(plan.layout, plan.node.name)]
     if launches := [_prepare(plan) for plan in plans]:
         command = parent_death_signal.tied([*PYTHON, "-m", f"{__package__}.node_zygote", TITLE_ROOM])
-        done = subprocess.run(command, input=json.dumps(launches).encode(), capture_output=True, check=False, env=plans[0].environment)
+        limit = programs.GENEROUS_SECONDS + BOOT_SECONDS * len(launches)
+        done = programs.run(command, input=json.dumps(launches).encode(), env=plans[0].environment, timeout=limit, check=False)
         if done.returncode:
-            raise NodeError(f"forking the nodes failed with exit code {done.returncode}:\n{done.stderr.decode(errors='replace')}")
+            raise NodeError(f"forking the nodes failed with exit code {done.returncode}:\n{done.stderr}")
     for plan in plans:
         _wait_booted(plan)
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 import os
 import re
 import shlex
-import subprocess
 import sys
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -96,7 +95,7 @@ def set_users(layout: Layout, name: str, keys: Mapping[str, Sequence[str]]) -> b
 
 def apply_users(entry: Sequence[str]) -> None:
     """Create new users on a machine that runs. entry: see `node_namespaces.enter`."""
-    subprocess.run([*entry, "sh", "-e", f"{PLACE}/users.sh"], env={"PATH": PATH}, check=True, timeout=60)
+    programs.run([*entry, "sh", "-e", f"{PLACE}/users.sh"], env={"PATH": PATH}, timeout=60)
 
 
 def set_startup_script(layout: Layout, name: str, script: str, *, once: bool = False) -> None:

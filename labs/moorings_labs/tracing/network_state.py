@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import json
 import re
-import subprocess
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from moorings_core import programs
 from moorings_core.kernel.nftables.rule_trace import RuleEvent
 from moorings_labs.endpoints import Endpoint
 from moorings_labs.topology.model import Link, Topology
@@ -49,7 +49,7 @@ class NetworkState:
     def __init__(self, topology: Topology, places: Sequence[Endpoint]) -> None:
         self.topology = topology
         self.places = {str(place): place for place in places}
-        self._results: dict[tuple[str, ...], subprocess.CompletedProcess[str]] = {}
+        self._results: dict[tuple[str, ...], programs.Result] = {}
 
     def ports(self, place: Endpoint) -> list[Port]:
         """Return a place's interfaces."""
@@ -140,8 +140,8 @@ class NetworkState:
         result = self._run(place, program, "-json", *words)
         return json.loads(result.stdout or "[]") if result.returncode == 0 else []
 
-    def _run(self, place: Endpoint, *words: str) -> subprocess.CompletedProcess[str]:
+    def _run(self, place: Endpoint, *words: str) -> programs.Result:
         command = ("nsenter", f"--net={place.netns}", *words)
         if command not in self._results:
-            self._results[command] = subprocess.run(command, capture_output=True, errors="replace", timeout=COMMAND_SECONDS, check=False)
+            self._results[command] = programs.run(command, timeout=COMMAND_SECONDS, check=False)
         return self._results[command]

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import json
 import socket
-import subprocess
 import sys
 from collections.abc import Sequence
 from contextlib import ExitStack
 from pathlib import Path
 
+from moorings_core import programs
 from moorings_core.kernel import bpf
 from moorings_core.kernel.namespaces import call_in
 from moorings_labs.endpoints import Endpoint
@@ -45,11 +45,9 @@ def open_for(held: ExitStack, lab: Lab, source: Endpoint, probes: Sequence[Probe
     receiver, sender = socket.socketpair()
     with receiver, sender:
         try:
-            call_in(
-                source.netns, lambda: subprocess.run(command, stdin=sender.fileno(), capture_output=True, timeout=CHILD_SECONDS, check=True)
-            )
-        except (subprocess.CalledProcessError, subprocess.TimeoutExpired) as error:
-            reason = (error.stderr or b"its process hung or was killed").decode().splitlines()[-1]
+            call_in(source.netns, lambda: programs.run(command, stdin=sender, timeout=CHILD_SECONDS))
+        except programs.ProgramError as error:
+            reason = error.reason.splitlines()[-1]
             raise LabError(f"cannot open a socket in {source}: {reason}. See `moorings status {lab.state.name}`") from None
         return [held.enter_context(socket.socket(fileno=descriptor)) for descriptor in socket.recv_fds(receiver, 1, len(kinds))[1]]
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 import hashlib
 import os
 import shutil
-import subprocess
 import sysconfig
 from functools import cache
 from pathlib import Path
 
+from moorings_core import programs
 from moorings_core.kernel import bpf
 from moorings_core.kernel.open_file_limit import with_initial_limit
 from moorings_core.ports.proxy import ProxyError
@@ -39,12 +39,12 @@ def build() -> bytes:
     include = Path("/usr/include") / (sysconfig.get_config_var("MULTIARCH") or f"{os.uname().machine}-linux-gnu")
     command = [clang, "-O2", "-g", "-Wall", "-target", "bpf", f"-I{include}", "-c", str(SOURCE), "-o", "-"]
     try:
-        done = subprocess.run(with_initial_limit(command), capture_output=True, timeout=SECONDS, check=False)
-    except (OSError, subprocess.TimeoutExpired) as error:
+        done = programs.run(with_initial_limit(command), timeout=SECONDS, check=False)
+    except OSError as error:
         raise ProxyError(f"{clang} does not work: {error}") from error
     if done.returncode:
-        raise ProxyError(f"{clang} does not compile {SOURCE.name}: {' '.join(done.stderr.decode(errors='replace').split())[:500]}")
-    return done.stdout
+        raise ProxyError(f"{clang} does not compile {SOURCE.name}: {' '.join(done.stderr.split())[:500]}")
+    return done.stdout_bytes
 
 
 def make_object() -> Path:

@@ -5,15 +5,15 @@ from __future__ import annotations
 import asyncio
 import json
 import socket
-import subprocess
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar, cast
 
-from moorings_core import patience
+from moorings_core import patience, programs
 from moorings_core.ports.client import Client, WatchEvent
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig
 from moorings_core.ports.node import NodeContext
@@ -122,7 +122,8 @@ class NetworkWorld:
         environment = {"CNI_COMMAND": verb, "CNI_CONTAINERID": pod, "CNI_NETNS": self.net.path(pod), "CNI_IFNAME": "eth0"}
         environment |= {"CNI_PATH": str(root / "bin"), "CNI_ARGS": f"K8S_POD_NAMESPACE=default;K8S_POD_NAME={pod}"}
         plugin = root / "bin" / config["type"]
-        return self.net.call(f"n{node}", lambda: subprocess.check_output([plugin], input=json.dumps(config), env=environment, text=True))
+        run = partial(programs.run, [plugin], input=json.dumps(config).encode(), env=environment, timeout=programs.GENEROUS_SECONDS)
+        return self.net.call(f"n{node}", run).stdout
 
     def serve(self, where: str) -> None:
         """Answer on PORT in a namespace."""

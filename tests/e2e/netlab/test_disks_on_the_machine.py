@@ -24,7 +24,7 @@ from moorings_labs.lifecycle import removal
 pytestmark = pytest.mark.lab
 SIZE = 128 << 20
 KILLED = """
-import os, pathlib, shutil, subprocess, sys
+import os, pathlib, shutil, sys
 from moorings_core.kernel import loop_devices, mounts
 from moorings_csi.loop_files import LoopFiles
 from moorings_labs.disks import disk, mounting
@@ -58,7 +58,7 @@ def cut_power(disk):
     mounting.provide(disk, SIZE)
 
 
-@pytest.mark.parametrize("step", ["subprocess.run", "os.fsync", "mounts.mount"])
+@pytest.mark.parametrize("step", ["mounting.programs.run", "os.fsync", "mounts.mount"])
 def test_a_killed_creation_leaves_no_device_and_is_finished(disk, tmp_path, step):
     kill_at(step, f"mounting.provide(own, {SIZE})")
     assert not devices_below(tmp_path)

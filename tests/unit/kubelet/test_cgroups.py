@@ -95,7 +95,8 @@ async def test_a_class_without_a_group_gets_its_weight_once_it_has_one():
 @pytest.mark.parametrize(("processes", "calls"), [("", [("stop", "pod.slice")]), ("7\n", [])])
 def test_a_slice_is_stopped_only_without_processes(tmp_path, monkeypatch, processes, calls):
     commands = []
-    for name, value in {"ROOT": tmp_path, "CONTROL": tmp_path, "_systemctl": lambda *words: commands.append(words)}.items():
+    monkeypatch.setattr("moorings_core.programs.run", lambda command, timeout: commands.append(tuple(command[1:])))
+    for name, value in {"ROOT": tmp_path, "CONTROL": tmp_path}.items():
         monkeypatch.setattr(f"moorings_core.kubelet.cgroup_drivers.{name}", value)
     (tmp_path / "cgroup.controllers").touch()
     (tmp_path / "pod.slice/a.scope").mkdir(parents=True)

@@ -8,7 +8,6 @@ Source: sigs.k8s.io/yaml, which decodes by go-yaml v2: decode.go for aliases and
 from __future__ import annotations
 
 import gc
-import subprocess
 import sys
 from dataclasses import dataclass
 from typing import Any, NamedTuple
@@ -16,6 +15,7 @@ from typing import Any, NamedTuple
 import orjson
 import yaml
 
+from moorings_core import programs
 from moorings_core.kernel.oom_score import without_oom_protection
 from moorings_core.limits import MAX_BODY_BYTES, MAX_BODY_DEPTH, MAX_YAML_IN_PROCESS_BYTES, MAX_YAML_SECONDS
 
@@ -43,12 +43,12 @@ def parse(body: bytes) -> Document:
         return _Builder(body).document()
     command = (sys.executable, "-P", "-m", __name__)
     try:
-        done = subprocess.run(without_oom_protection(command), input=body, capture_output=True, timeout=MAX_YAML_SECONDS, check=False)
-    except subprocess.TimeoutExpired as error:
+        done = programs.run(without_oom_protection(command), input=body, timeout=MAX_YAML_SECONDS, check=False)
+    except programs.ProgramTimeout as error:
         raise YamlError(f"it takes longer than {MAX_YAML_SECONDS} seconds to parse; send JSON") from error
     if done.returncode:
         raise YamlError("it cannot be parsed; send JSON")
-    said, _, text = done.stdout.partition(b"\n")
+    said, _, text = done.stdout_bytes.partition(b"\n")
     answer = orjson.loads(said)
     if "error" in answer:
         raise YamlError(answer["error"])

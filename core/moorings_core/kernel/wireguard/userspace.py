@@ -8,11 +8,11 @@ from __future__ import annotations
 import fcntl
 import os
 import socket
-import subprocess
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from moorings_core import programs
 from moorings_core.kernel.open_file_limit import with_initial_limit
 
 from .control import PATIENCE, Control
@@ -32,7 +32,7 @@ def start(program: str, names: Iterable[str]) -> str:
         name = next((name for name in names if not is_listening(name)), None)
         if name is None:
             raise OSError(f"all sockets for {PROGRAM} in {SOCKETS} are in use")
-        _run(program, name)
+        _start_daemon(program, name)
         with control(name) as daemon:
             daemon.read()  # until it answers, it may still reset the link's MTU
         return name
@@ -40,16 +40,9 @@ def start(program: str, names: Iterable[str]) -> str:
         os.close(directory)
 
 
-def _run(program: str, name: str) -> None:
+def _start_daemon(program: str, name: str) -> None:
     """The command returns once link and socket exist. Without LOG_LEVEL in its environment the daemon keeps none of our pipes."""
-    command = with_initial_limit([program, name])
-    try:
-        result = subprocess.run(
-            command, stdin=subprocess.DEVNULL, capture_output=True, text=True, env={}, cwd="/", start_new_session=True,
-            timeout=PATIENCE, check=False,
-        )  # fmt: skip
-    except subprocess.TimeoutExpired:
-        raise TimeoutError(f"{PROGRAM} did not start within {PATIENCE:g} s") from None
+    result = programs.run(with_initial_limit([program, name]), env={}, cwd="/", start_new_session=True, timeout=PATIENCE, check=False)
     if result.returncode:
         lines = (result.stdout or result.stderr).strip().splitlines() or [f"exit code {result.returncode}"]
         raise OSError(f"{PROGRAM} failed: {lines[-1]}")

@@ -7,10 +7,10 @@ Source: upstream's pkg/volume/local and k8s.io/mount-utils, SafeFormatAndMount.
 from __future__ import annotations
 
 import os
-import subprocess
 import threading
 from pathlib import Path
 
+from moorings_core import programs
 from moorings_core.kernel import filesystems, mounts
 from moorings_core.kernel.oom_score import without_oom_protection
 from moorings_core.ports.objects import Object
@@ -85,8 +85,8 @@ def _format_blank(device: Path, fs_type: str) -> None:
 def _run(*command: str, good: tuple[int, ...] = (0,)) -> str:
     """Return what a program says. Raises LocalVolumeError."""
     try:
-        done = subprocess.run(without_oom_protection(command), capture_output=True, text=True, timeout=MKFS_SECONDS, check=False)
-    except (OSError, subprocess.TimeoutExpired) as error:
+        done = programs.run(without_oom_protection(command), timeout=MKFS_SECONDS, check=False)
+    except OSError as error:
         raise LocalVolumeError(f"{command[0]}: {error}") from error
     if done.returncode not in good:
         raise LocalVolumeError(f"{command[0]}: {done.stderr.strip() or f'exit code {done.returncode}'}")

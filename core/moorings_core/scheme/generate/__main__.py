@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import json
-import subprocess
 import sys
 from pathlib import Path
+
+from moorings_core import programs
 
 from .definitions import definitions
 from .messages import messages
@@ -18,9 +19,9 @@ STAGING = ("api", "apimachinery", "apiextensions-apiserver", "kube-aggregator")
 
 
 def module(name: str, version: str) -> Path:
-    """Return the folder of a Go module, downloading it when needed. Raises CalledProcessError with go's words on stderr."""
+    """Return the folder of a Go module, downloading it when needed. Raises ProgramError."""
     command = ["go", "mod", "download", "-json", f"{name}@{version}"]
-    done = subprocess.run(command, check=True, stdout=subprocess.PIPE, cwd="/")
+    done = programs.run(command, cwd="/", timeout=programs.NO_LIMIT)  # a download of any size
     return Path(json.loads(done.stdout)["Dir"])
 
 

@@ -1,0 +1,30 @@
+"""The product runs programs through `moorings_core.programs`, so that each call has to state its timeout."""
+
+import re
+from pathlib import Path
+
+ROOT = Path(__file__).parents[2]
+BLOCKING = r"(run|call|check_call|check_output|getoutput|getstatusoutput)\b"
+DIRECT_CALL = re.compile(rf"subprocess(\.| import .*\b){BLOCKING}|create_subprocess_exec")
+EXCEPTIONS = {
+    "core/moorings_core/operations/clusters/ssh.py": "a master connection, and streams",
+    "core/moorings_core/volume_mover/copier.py": "a stream",
+    "csi/moorings_csi/external.py": "a daemon",
+    "csi/moorings_csi/nfs/exports.py": "kills the worker's children also after a normal exit",
+    "labs/moorings_labs/egress/daemon.py": "a daemon",
+    "labs/moorings_labs/node/guest/service_manager.py": "runs without the package",
+    "testing/moorings_testing/contracts/store_durability.py": "a stream",
+}
+NOT_CONVERTED = {
+    "core/moorings_core/config/named_paths.py",
+    "core/moorings_core/operations/bundles/downloads.py",
+    "core/moorings_core/operations/clusters/local_files.py",
+    "core/moorings_core/operations/install/systemd_units.py",
+    "core/moorings_core/volume_copy/backups/restic.py",
+    "labs/moorings_labs/host/doctor.py",
+}
+
+
+def test_only_the_listed_files_run_programs_themselves():
+    files = {str(file.relative_to(ROOT)) for file in ROOT.glob("*/moorings_*/**/*.py") if DIRECT_CALL.search(file.read_text())}
+    assert files == {"core/moorings_core/programs.py", *EXCEPTIONS, *NOT_CONVERTED}
