@@ -19,6 +19,7 @@ from typing import Any
 
 from moorings_core.kernel import parent_death_signal
 from moorings_core.log import get_logger
+from moorings_core.polling import Attempts
 from moorings_core.ports.node import NodeContext
 
 from .errors import StorageError
@@ -55,13 +56,12 @@ class ExternalDriver:
             await end(process)
 
     async def _wait_for_socket(self, process: asyncio.subprocess.Process) -> None:
-        end = asyncio.get_running_loop().time() + SOCKET_SECONDS
-        while not self.socket.exists():
+        async for _ in Attempts(SOCKET_SECONDS, POLL_SECONDS):
+            if self.socket.exists():
+                return
             if process.returncode is not None:
                 raise StorageError(f"driver {self.driver} exited with {process.returncode} before it listened on {self.socket}")
-            if asyncio.get_running_loop().time() > end:
-                raise StorageError(f"driver {self.driver} is not listening on {self.socket} after {SOCKET_SECONDS:g} s")
-            await asyncio.sleep(POLL_SECONDS)
+        raise StorageError(f"driver {self.driver} is not listening on {self.socket} after {SOCKET_SECONDS:g} s")
 
 
 async def start(command: Sequence[str]) -> asyncio.subprocess.Process:

@@ -6,9 +6,10 @@ import json
 import os
 import socket
 import sys
-import time
 from pathlib import Path
 from typing import TypedDict
+
+from moorings_core.polling import Attempts
 
 from .lab import LabError, LabTimeout
 from .layout import Layout
@@ -59,22 +60,22 @@ def start(layout: Layout) -> None:
 
 def ask(layout: Layout, verb: str = "report", argument: str = "") -> Report:
     """Return the report after a verb: "report", "settle" (the lab matches cloud and faults) or "preempt". Raises LabError."""
-    deadline = time.monotonic() + ANSWER_SECONDS
     log = layout.node_root(DAEMON) / "logs/cloud.log"
     exits = _exits(log)
-    while node_processes.pid_of(layout, DAEMON):
+    for _ in Attempts(ANSWER_SECONDS, POLL_SECONDS):
+        if not node_processes.pid_of(layout, DAEMON):
+            raise LabError(f"the cloud of lab {layout.name} is not running: `moorings up {layout.name}` starts it")
         try:
             answer = _exchange(layout, verb, argument)
         except (OSError, ValueError):
-            if time.monotonic() > deadline or _exits(log) > exits + 1:
-                last = node_files.last_lines(layout, DAEMON, "cloud")
-                raise LabTimeout(f"the cloud of lab {layout.name} does not answer; the last lines of {log}:\n{last}") from None
-            time.sleep(POLL_SECONDS)
+            if _exits(log) > exits + 1:
+                break
             continue
         if isinstance(answer, str):
             raise LabError(answer)
         return answer
-    raise LabError(f"the cloud of lab {layout.name} is not running: `moorings up {layout.name}` starts it")
+    last = node_files.last_lines(layout, DAEMON, "cloud")
+    raise LabTimeout(f"the cloud of lab {layout.name} does not answer; the last lines of {log}:\n{last}")
 
 
 def _exits(log: Path) -> int:

@@ -8,13 +8,12 @@ stack they can list, and lets `moorings cluster delete` find them from the clust
 
 from __future__ import annotations
 
-import asyncio
-import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 
 from moorings_core.backoff import Backoff
+from moorings_core.polling import Attempts
 
 from .errors import CloudError, OutcomeUnknown, ResourceInUse, ResourceNotFound, Throttled
 from .intents import Intent, NoIntents
@@ -51,14 +50,12 @@ def infrastructure(cloud: str, types: Mapping[str, ResourceType]) -> Iterator[St
 
 async def converge(stacks: Stacks, stack: str, desired: Sequence[Resource], patience: float = PATIENCE) -> Sequence[Observed]:
     """Apply a stack, and again while all its errors are of a kind that passes. Raises CloudError."""
-    deadline = time.monotonic() + patience
-    attempt = 0
-    while True:
+    async for _ in Attempts(patience, RETRY):
         try:
             return await stacks.apply(stack, desired)
         except CloudError as error:
             errors = error.errors if isinstance(error, StackError) else [error]
-            if time.monotonic() > deadline or not all(isinstance(cause, TRANSIENT) for cause in errors):
+            if not all(isinstance(cause, TRANSIENT) for cause in errors):
                 raise
-        attempt += 1
-        await asyncio.sleep(RETRY.delay(attempt))
+            last_error = error
+    raise last_error

@@ -6,6 +6,7 @@ import time
 from xml.sax.saxutils import quoteattr
 
 from moorings_cloud.disks.waiting import KeyedLocks
+from moorings_core.polling import Attempts
 from moorings_core.ports.disks import DiskError, DiskExists, DiskInUse, DiskNotFound, DiskQuota
 
 from .disk_client import DiskClient, FoundVolume, MachineId, MachineState
@@ -84,12 +85,8 @@ class Attachments:
             time.sleep(POLL_SECONDS)
 
     def _is_gone(self, disk: VolumeId, machine: MachineId) -> bool:
-        end = time.monotonic() + min(REISSUE_SECONDS, self._patience)
-        while self._client.machine(machine).disk(disk.serial) is not None:
-            if time.monotonic() > end:
-                return False
-            time.sleep(POLL_SECONDS)
-        return True
+        attempts = Attempts(min(REISSUE_SECONDS, self._patience), POLL_SECONDS)
+        return any(self._client.machine(machine).disk(disk.serial) is None for _ in attempts)
 
     def _change(self, machine: MachineId, method: str, disk: DomainDisk, *, live: bool, config: bool) -> None:
         import libvirt

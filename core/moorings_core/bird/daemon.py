@@ -8,7 +8,6 @@ from __future__ import annotations
 import fcntl
 import json
 import re
-import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict
@@ -18,6 +17,7 @@ from typing import Any
 from moorings_core import programs
 from moorings_core.kernel.open_file_limit import with_initial_limit
 from moorings_core.log import get_logger
+from moorings_core.polling import poll
 from moorings_core.ports.network import NetworkError
 
 from .configuration import AsnConflict, configuration
@@ -142,11 +142,8 @@ class Bird:
         recover = ["-R"] if self._control.exists() else []  # the one before died and left its routes, which serve on
         self._control.unlink(missing_ok=True)
         self._run("bird", *recover, "-c", str(self._file), "-s", str(self._control), "-P", str(self._pid))
-        end = time.monotonic() + PATIENCE
-        while not self._answers("show status"):
-            if time.monotonic() > end:
-                raise NetworkError("bird was started but does not answer")
-            time.sleep(0.02)
+        if not poll(lambda: self._answers("show status"), PATIENCE, 0.02):
+            raise NetworkError("bird was started but does not answer")
         log.info("bird started")
 
     def _answers(self, words: str) -> bool:

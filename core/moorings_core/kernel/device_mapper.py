@@ -10,9 +10,10 @@ import fcntl
 import os
 import stat
 import struct
-import time
 from contextlib import suppress
 from pathlib import Path
+
+from moorings_core.polling import Attempts
 
 from . import block_devices, filesystems, mounts
 
@@ -63,12 +64,12 @@ def lower_devices(device: Path) -> set[int]:
 
 def is_released(name: str) -> bool:
     """Whether a device is not mounted, opened by a process, or below another device; waits a moment for that."""
-    deadline = time.monotonic() + BUSY_SECONDS
-    while _call(DEV_STATUS, name) > 0:
-        if time.monotonic() > deadline or _is_mounted(name):
-            return False
-        time.sleep(0.02)
-    return True
+    for _ in Attempts(BUSY_SECONDS, 0.02):
+        if _call(DEV_STATUS, name) <= 0:
+            return True
+        if _is_mounted(name):
+            break
+    return False
 
 
 def is_suspended(device: Path) -> bool:
@@ -78,19 +79,18 @@ def is_suspended(device: Path) -> bool:
 
 def remove(name: str) -> bool:
     """Remove a device; return False if it stays open."""
-    deadline = time.monotonic() + BUSY_SECONDS
-    while True:
+    for _ in Attempts(BUSY_SECONDS, 0.02):
         try:
             _call(DEV_REMOVE, name)
-            break
         except OSError as error:
             if error.errno != errno.EBUSY:
                 raise
-            if time.monotonic() > deadline or _is_mounted(name):
-                return False
-            time.sleep(0.02)
-    (NODES / name).unlink(missing_ok=True)  # without udev nothing else removes it
-    return True
+            if _is_mounted(name):
+                break
+        else:
+            (NODES / name).unlink(missing_ok=True)  # without udev nothing else removes it
+            return True
+    return False
 
 
 def remove_holders(device: str | Path) -> None:

@@ -9,13 +9,14 @@ import errno
 import fcntl
 import os
 import struct
-import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
 from itertools import islice
 from pathlib import Path
+
+from moorings_core.polling import Attempts
 
 from . import block_devices, filesystems
 
@@ -163,10 +164,12 @@ def detach(backing: tuple[int, int], name: str = "") -> bool:
         return True
     _detach_if(known.path, lambda: _status(known.path) == known)
     _last.pop(backing, None)
-    end = time.monotonic() + LOOK_SECONDS
-    while (held := _look(known.path, name) == known) and time.monotonic() < end and not _is_mounted(known.path):
-        time.sleep(POLL_SECONDS)
-    return not held
+    for _ in Attempts(LOOK_SECONDS, POLL_SECONDS):
+        if _look(known.path, name) != known:
+            return True
+        if _is_mounted(known.path):
+            break
+    return False
 
 
 def detach_device(path: str) -> None:

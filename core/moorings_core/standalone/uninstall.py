@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import asyncio
-import time
 from collections.abc import Callable, Collection
 
 from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import BACKEND_SWAPS, NODES, PODS
 from moorings_core.component_helpers.node_conditions import is_ready
+from moorings_core.polling import Attempts
 from moorings_core.ports import network, proxy, sites
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.client import Client
@@ -44,16 +43,14 @@ async def uninstall(client: Client, ports: Collection[str], timeout: float, say:
     """
     await _require_unused(client)
     await stored_file.annotate(client, {UNINSTALLING: "true"})
-    deadline = time.monotonic() + timeout
-    while True:
+    async for _ in Attempts(timeout, POLL_SECONDS):
         nodes = [node async for node in pages_of(client, NODES)]
         remaining = {node["metadata"]["name"]: (node, work) for node in nodes if (work := _remaining_work(node, ports))}
         awaited = [f"{name} ({work})" for name, (node, work) in remaining.items() if is_ready(node)]
         if not awaited:
             break
-        if time.monotonic() > deadline:
-            raise MooringsError(f"these nodes have not cleaned up: {some(awaited)}. Run `helm uninstall` again, or add --no-hooks")
-        await asyncio.sleep(POLL_SECONDS)
+    else:
+        raise MooringsError(f"these nodes have not cleaned up: {some(awaited)}. Run `helm uninstall` again, or add --no-hooks")
     for node in nodes:
         if keys := [key for key in node["metadata"].get("annotations") or () if key.startswith(OWN_ANNOTATIONS)]:
             await client.patch(NODES, node["metadata"]["name"], "", {"metadata": {"annotations": dict.fromkeys(keys)}})

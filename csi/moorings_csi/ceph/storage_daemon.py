@@ -9,14 +9,13 @@ from __future__ import annotations
 import json
 import os
 import signal
-import time
-from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
 from moorings_core.kernel import block_devices, loop_devices, mounts, remote_mounts
+from moorings_core.polling import poll
 from moorings_csi.errors import FailedPrecondition, Unavailable
 
 from .connection import Ceph
@@ -71,7 +70,7 @@ class DaemonMapping:
         """Detach the device and end the daemon."""
         if device := self.device():
             loop_devices.detach_named(self.file.name)
-            if not _until(lambda: self.device() is None):
+            if not poll(lambda: self.device() is None, END_SECONDS, POLL_SECONDS):
                 raise FailedPrecondition(f"{device} of {self.image} is still in use")
         is_clean = self._end(signal.SIGTERM)
         self._end(signal.SIGKILL)
@@ -111,7 +110,7 @@ class DaemonMapping:
         if pid:
             with suppress(ProcessLookupError):
                 os.kill(pid, number)
-        return bool(pid) and _until(lambda: not _is_alive(pid))
+        return bool(pid and poll(lambda: not _is_alive(pid), END_SECONDS, POLL_SECONDS))
 
 
 def _is_alive(pid: int) -> bool:
@@ -119,12 +118,3 @@ def _is_alive(pid: int) -> bool:
         return bool(Path(f"/proc/{pid}/cmdline").read_bytes())
     except OSError:
         return False
-
-
-def _until(condition: Callable[[], bool]) -> bool:
-    end = time.monotonic() + END_SECONDS
-    while not condition():
-        if time.monotonic() > end:
-            return False
-        time.sleep(POLL_SECONDS)
-    return True

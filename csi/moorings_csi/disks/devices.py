@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import os
-import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TypeVar
 
 from moorings_core.backoff import Backoff
 from moorings_core.kernel import block_devices
+from moorings_core.polling import Attempts
 from moorings_csi.errors import Unavailable
 
 T = TypeVar("T")
@@ -45,10 +45,7 @@ def wait_for_size(device: Path, size: int, volume: str) -> int:
 
 
 def _until(look: Callable[[], T | None], reason: Callable[[], str]) -> T:
-    end, pause = time.monotonic() + WAIT_SECONDS, FIRST_PAUSE
-    while (found := look()) is None:
-        if time.monotonic() > end:
-            raise Unavailable(reason())
-        time.sleep(pause)
-        pause = Backoff(FIRST_PAUSE, LONGEST_PAUSE, factor=1.5).after(pause)
-    return found
+    for _ in Attempts(WAIT_SECONDS, Backoff(FIRST_PAUSE, LONGEST_PAUSE, factor=1.5)):
+        if (found := look()) is not None:
+            return found
+    raise Unavailable(reason())

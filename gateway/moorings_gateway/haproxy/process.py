@@ -10,13 +10,13 @@ import shutil
 import signal
 import socket
 import subprocess
-import time
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
 from moorings_core import programs
 from moorings_core.kernel.oom_score import without_oom_protection
+from moorings_core.polling import poll
 from moorings_core.ports.errors import MooringsError
 
 from .configuration import JAIL, NOBODY, SOCKET
@@ -74,12 +74,8 @@ class Process:
 
     def end_if_alone(self) -> None:
         """End the process at once if its predecessors, its only clients, end in a moment."""
-        deadline = time.monotonic() + PREDECESSOR_SECONDS
-        while self._all() - {self.running()}:
-            if time.monotonic() > deadline:
-                return
-            time.sleep(POLL_SECONDS)
-        self._signal(signal.SIGTERM)
+        if poll(lambda: self._all() <= {self.running()}, PREDECESSOR_SECONDS, POLL_SECONDS):
+            self._signal(signal.SIGTERM)
 
     def running(self) -> int:
         """Return the process' id, 0 where it has ended: the id may be another process' by now."""

@@ -10,15 +10,15 @@ from __future__ import annotations
 import json
 import os
 import pwd
-import time
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
 import yaml
 
 from moorings_core import atomic_files
+from moorings_core.polling import Attempts
 from moorings_core.ports.errors import MooringsError
 from moorings_core.terminal.progress import say
 from moorings_labs import layout as layouts
@@ -173,15 +173,12 @@ def _locked(path: Path) -> Iterator[None]:
     """Hold the lock that kubectl takes before it changes a kubeconfig."""
     path.parent.mkdir(parents=True, exist_ok=True, mode=0o755)
     lock = path.with_name(f"{path.name}.lock")
-    end = time.monotonic() + LOCK_SECONDS
-    while True:
-        try:
+    for _ in Attempts(LOCK_SECONDS, POLL_SECONDS):
+        with suppress(FileExistsError):
             os.close(os.open(lock, os.O_CREAT | os.O_EXCL, 0))
             break
-        except FileExistsError:
-            if time.monotonic() > end:
-                raise NotMerged(f"{lock} exists: another program is changing the file; if not, remove the lock") from None
-            time.sleep(POLL_SECONDS)
+    else:
+        raise NotMerged(f"{lock} exists: another program is changing the file; if not, remove the lock")
     try:
         yield
     finally:

@@ -11,13 +11,13 @@ import os
 import signal
 import socket
 import sys
-import time
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
 from moorings_core import atomic_files
 from moorings_core.config import published_ports
+from moorings_core.polling import poll
 from moorings_core.ports.cluster import LabNode, PublishedPort
 from moorings_core.ports.errors import MooringsError
 from moorings_labs.layout import Layout, State
@@ -121,11 +121,9 @@ def publish(layout: Layout, text: str) -> None:
     else:
         command = [sys.executable, "-I", "-S", str(PROGRAM), str(_file(layout))]
         node_processes.start_beside_nodes(layout, FORWARDER, command, first=True)  # it may carry the API, and busy servers would starve it
-    end = time.monotonic() + OPEN_SECONDS
-    while (done := _done(layout)).get("text") != text:
-        if time.monotonic() > end or not node_processes.pid_of(layout, FORWARDER):
-            raise PortTaken(f"published ports are not open after {OPEN_SECONDS:g} s: see {root / 'logs' / 'ports.log'}")
-        time.sleep(POLL_SECONDS)
+    poll(lambda: _done(layout).get("text") == text or not node_processes.pid_of(layout, FORWARDER), OPEN_SECONDS, POLL_SECONDS)
+    if (done := _done(layout)).get("text") != text:
+        raise PortTaken(f"published ports are not open after {OPEN_SECONDS:g} s: see {root / 'logs' / 'ports.log'}")
     for place, reason in done["problems"].items():
         raise _taken(place, 0, reason)
 

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import json
-import time
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 
 from moorings_core import patience
+from moorings_core.polling import Attempts
 
 from .daemons import Daemons, LabCephError
 
@@ -69,12 +69,11 @@ def provide_filesystem(ceph: Daemons, name: str, directory: str) -> dict[str, st
 
 def _wait_for_mds(ceph: Daemons, filesystem: str) -> None:
     """A mount fails at once while the file system has no rank. Source: `is_cluster_available` in Ceph's src/mds/MDSMap.cc."""
-    deadline = patience.Deadline(MDS_SECONDS)
-    while "up:active" not in (states := _mds_states(ceph, filesystem)):
-        if deadline.has_passed:
-            found = ", ".join(states) or "none has joined it"
-            raise LabCephError(f"the lab's Ceph: the file system {filesystem} has no active MDS ({found}); see the log of ceph-mds")
-        time.sleep(POLL_SECONDS)
+    for _ in Attempts(patience.Deadline(MDS_SECONDS), POLL_SECONDS):
+        if "up:active" in (states := _mds_states(ceph, filesystem)):
+            return
+    found = ", ".join(states) or "none has joined it"
+    raise LabCephError(f"the lab's Ceph: the file system {filesystem} has no active MDS ({found}); see the log of ceph-mds")
 
 
 def _mds_states(ceph: Daemons, filesystem: str) -> list[str]:

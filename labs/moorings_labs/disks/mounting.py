@@ -9,12 +9,12 @@ from __future__ import annotations
 
 import os
 import shutil
-import time
 from contextlib import suppress
 
 from moorings_core import programs
 from moorings_core.atomic_files import sync_directory
 from moorings_core.kernel import filesystems, loop_devices, mounts
+from moorings_core.polling import poll
 from moorings_labs.file_lock import exclusive
 from moorings_labs.host import volume_loops
 from moorings_labs.layout import Layout
@@ -115,10 +115,6 @@ def _release(disk: Disk) -> None:
     with suppress(FileNotFoundError):
         disk.mount_point.rmdir()
     volumes.detach(disk)
-    deadline = time.monotonic() + RELEASE_SECONDS
-    while loop := disk.loop():
-        if time.monotonic() > deadline:
-            raise DiskError(
-                f"the disk of {disk.node} is still in use: stop the processes that `fuser -vm {loop.path}` lists, and try again"
-            )
-        time.sleep(POLL_SECONDS)
+    poll(lambda: disk.loop() is None, RELEASE_SECONDS, POLL_SECONDS)
+    if loop := disk.loop():
+        raise DiskError(f"the disk of {disk.node} is still in use: stop the processes that `fuser -vm {loop.path}` lists, and try again")

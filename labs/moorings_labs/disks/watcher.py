@@ -9,12 +9,12 @@ import errno
 import shutil
 import socket
 import sys
-import time
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
 from moorings_core.kernel import tracepoints
+from moorings_core.polling import poll
 from moorings_labs.host import cgroups
 from moorings_labs.layout import Layout
 from moorings_labs.node import node_files, node_processes
@@ -44,12 +44,10 @@ class Watcher:
             self._socket.unlink(missing_ok=True)
             arguments = [layout.name, str(layout.number), self.disk.node, "fill" if self.fills else "count"]
             node_processes.start_beside_nodes(layout, self._name, [sys.executable, "-m", __name__, *arguments])
-        deadline = time.monotonic() + START_SECONDS
-        while not self._socket.exists():
-            if not self._pid or time.monotonic() > deadline:
-                reason = node_files.last_lines(layout, self._name, self._name.lstrip("."), 1) or "it has not started"
-                raise DiskError(f"watching the disk of {self.disk.node} failed: {reason}")
-            time.sleep(POLL_SECONDS)
+        poll(lambda: self._socket.exists() or not self._pid, START_SECONDS, POLL_SECONDS)
+        if not self._socket.exists():
+            reason = node_files.last_lines(layout, self._name, self._name.lstrip("."), 1) or "it has not started"
+            raise DiskError(f"watching the disk of {self.disk.node} failed: {reason}")
 
     def count(self) -> int | None:
         """Return the failed calls since its start; None if it does not answer."""

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from urllib.parse import urlsplit
 
+from moorings_core.polling import Attempts
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.terminal.progress import say
 from moorings_labs.lab import Lab, LabError, LabTimeout
@@ -108,14 +109,12 @@ async def _start_daemon(layout: Layout, wanted: Settings, timeout: float) -> Non
     if not node_processes.pid_of(layout, DAEMON):
         command = [sys.executable, "-P", "-m", f"{__package__}.daemon", layout.name]
         node_processes.start_beside_nodes(layout, DAEMON, command)
-    try:
-        async with asyncio.timeout(timeout):
-            while not _serves(layout, wanted):
-                if not node_processes.pid_of(layout, DAEMON):
-                    raise LabError(_failure(layout, "does not start"))
-                await asyncio.sleep(POLL_SECONDS)
-    except TimeoutError:
-        raise LabTimeout(_failure(layout, f"has not started after {timeout:g}s")) from None
+    async for _ in Attempts(timeout, POLL_SECONDS):
+        if _serves(layout, wanted):
+            return
+        if not node_processes.pid_of(layout, DAEMON):
+            raise LabError(_failure(layout, "does not start"))
+    raise LabTimeout(_failure(layout, f"has not started after {timeout:g}s"))
 
 
 def _failure(layout: Layout, problem: str) -> str:

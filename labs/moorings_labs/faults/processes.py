@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import os
 import signal
-import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import TypeVar
 
+from moorings_core.polling import poll
 from moorings_core.terminal.progress import say
 from moorings_labs.host import cgroups
 from moorings_labs.lab import Lab, LabError, LabTimeout, NoSuchNode
@@ -47,12 +47,9 @@ def process_of(lab: Lab, node: str, program: str) -> int:
 
 def wait_until(condition: Callable[[], T], problem: str, timeout: float = WAIT_SECONDS) -> T:
     """Return the first true result of a condition. Raises LabTimeout."""
-    end = time.monotonic() + timeout
-    while not (found := condition()):
-        if time.monotonic() > end:
-            raise LabTimeout(f"{problem} after {timeout:g}s")
-        time.sleep(POLL_SECONDS)
-    return found
+    if found := poll(condition, timeout, POLL_SECONDS):
+        return found
+    raise LabTimeout(f"{problem} after {timeout:g}s")
 
 
 def kill(lab: Lab, node: str, program: str) -> None:

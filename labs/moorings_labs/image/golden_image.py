@@ -14,6 +14,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from moorings_core import programs
+from moorings_core.polling import poll
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.runtime import SHIM_GROUP
 from moorings_labs import layout
@@ -181,9 +182,7 @@ def _build(root: Path, work: Path, archive: Path) -> None:
 
 
 def _await_socket(socket: Path, process: subprocess.Popen[bytes], log: Path) -> None:
-    end = time.monotonic() + START_SECONDS
-    while not socket.exists():
-        if process.poll() is not None or time.monotonic() > end:
-            last = "\n".join(log.read_text(errors="replace").splitlines()[-5:])
-            raise GoldenImageError(f"containerd does not start; its last lines:\n{last}")
-        time.sleep(0.01)
+    poll(lambda: socket.exists() or process.poll() is not None, START_SECONDS, 0.01)
+    if not socket.exists():
+        last = "\n".join(log.read_text(errors="replace").splitlines()[-5:])
+        raise GoldenImageError(f"containerd does not start; its last lines:\n{last}")

@@ -10,7 +10,6 @@ Source: hosts(5), resolv.conf(5).
 from __future__ import annotations
 
 import re
-import time
 from contextlib import suppress
 from ipaddress import ip_address
 
@@ -19,6 +18,7 @@ import dns.resolver
 
 from moorings_core.client import resources
 from moorings_core.kernel.namespaces import call_in
+from moorings_core.polling import Attempts
 from moorings_labs import endpoints
 from moorings_labs.access import api_objects
 from moorings_labs.endpoints import Endpoint
@@ -95,8 +95,7 @@ def _of_service(lab: Lab, source: Endpoint, name: str, namespace: str, wait: flo
     if source.kind == "pod" or match is None:
         return []
     has_proxy = any(node.name == source.name and "node" in node.roles for node in lab.config.lab.nodes)
-    deadline = time.monotonic() + wait
-    while True:
+    for _ in Attempts(wait, POLL_SECONDS):
         services = api_objects.list_of(lab, resources.SERVICES, match["namespace"] or namespace)
         service = next((service for service in services if service["metadata"]["name"] == match["name"]), None)
         if service is None:
@@ -109,6 +108,4 @@ def _of_service(lab: Lab, source: Endpoint, name: str, namespace: str, wait: flo
         ingress = service.get("status", {}).get("loadBalancer", {}).get("ingress") or ()
         if addresses := [entry["ip"] for entry in ingress if "ip" in entry]:
             return addresses
-        if time.monotonic() >= deadline:
-            raise UnknownName(f"Service {name} has no load balancer address yet. Does the lab have `cloud: {{backend: metal}}`?")
-        time.sleep(POLL_SECONDS)
+    raise UnknownName(f"Service {name} has no load balancer address yet. Does the lab have `cloud: {{backend: metal}}`?")

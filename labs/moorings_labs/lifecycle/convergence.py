@@ -11,6 +11,7 @@ from moorings_core.bird.sessions import HOLD
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NODES
 from moorings_core.kernel.wiring import process
+from moorings_core.polling import Attempts
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_labs.host import netns_exec
 from moorings_labs.lab import Lab, LabError, LabTimeout
@@ -116,17 +117,14 @@ def _announced(lab: Lab, announcers: Mapping[str, Collection[str]]) -> Iterator[
 
 
 async def _wait(lab: Lab, expected: Collection[Expected], timeout: float) -> None:
-    deadline = time.monotonic() + timeout
     with process.running(netns_exec.outer_mount_namespace()) as builder:
-        while route := await asyncio.to_thread(_first_missing, lab, builder, expected):
+        async for _ in Attempts(timeout, POLL_SECONDS):
+            if not (route := await asyncio.to_thread(_first_missing, lab, builder, expected)):
+                return
             _require_birds(lab)
-            if time.monotonic() > deadline:
-                via = f" via {' and '.join(sorted(route.gateways))}" if route.gateways else ""
-                raise LabTimeout(
-                    f"routing has not converged after {timeout:g}s: {route.device} has no route to {route.destination}{via}\n"
-                    f"Next: moorings logs {lab.state.name}/{route.device}"
-                )
-            await asyncio.sleep(POLL_SECONDS)
+            via = f" via {' and '.join(sorted(route.gateways))}" if route.gateways else ""
+            problem = f"{route.device} has no route to {route.destination}{via}\nNext: moorings logs {lab.state.name}/{route.device}"
+    raise LabTimeout(f"routing has not converged after {timeout:g}s: {problem}")
 
 
 def _first_missing(lab: Lab, builder: process.Builder, expected: Collection[Expected]) -> Expected | None:

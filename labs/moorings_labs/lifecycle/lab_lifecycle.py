@@ -19,6 +19,7 @@ from moorings_core.config import load_text, with_lab
 from moorings_core.config.cidr_checks import AGENT_PORT
 from moorings_core.config.storage_choice import is_cloud_disks
 from moorings_core.config.validation import validate
+from moorings_core.polling import poll_async
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.cluster import ClusterConfig, LabNode, PublishedPort
 from moorings_core.ports.errors import ApiError, MooringsError
@@ -259,13 +260,10 @@ async def shut_down(lab: Lab, node: str, timeout: float) -> None:
     name = lab.plan(node).node.name
     if agent := node_processes.program_of(lab.layout, name, "agent"):
         os.kill(agent, signal.SIGPWR)
-        try:
-            async with patience.timeout(timeout):
-                while node_processes.program_of(lab.layout, name, "agent") == agent:
-                    await asyncio.sleep(POLL_SECONDS)
-        except TimeoutError:
+        deadline = patience.Deadline(timeout)
+        if not await poll_async(lambda: node_processes.program_of(lab.layout, name, "agent") != agent, deadline, POLL_SECONDS):
             hint = f"moorings node poweroff {lab.state.name}/{name}"
-            raise LabTimeout(f"{name} is still stopping its pods after {timeout:g}s. Next: {hint}") from None
+            raise LabTimeout(f"{name} is still stopping its pods after {timeout:g}s. Next: {hint}")
     await asyncio.to_thread(power.write_out, Disk(lab.layout, name))
     await power_off(lab, node)
 

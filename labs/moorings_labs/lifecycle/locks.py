@@ -9,6 +9,7 @@ import time
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 
+from moorings_core.polling import poll
 from moorings_labs import layout as layouts
 from moorings_labs.file_lock import exclusive
 from moorings_labs.lab import LabError, LabTimeout, no_such_lab
@@ -95,11 +96,8 @@ def faults_locked(name: str) -> Iterator[None]:
     except FileNotFoundError:
         raise no_such_lab(name) from None
     try:
-        end = time.monotonic() + FAULTS_WAIT_SECONDS
-        while not _try_lock(directory):
-            if time.monotonic() > end:
-                raise LabTimeout(f"another process has been changing the faults of lab {name} for {FAULTS_WAIT_SECONDS:g}s: see `lslocks`")
-            time.sleep(POLL_SECONDS)
+        if not poll(lambda: _try_lock(directory), FAULTS_WAIT_SECONDS, POLL_SECONDS):
+            raise LabTimeout(f"another process has been changing the faults of lab {name} for {FAULTS_WAIT_SECONDS:g}s: see `lslocks`")
         if not os.access("state.json", os.F_OK, dir_fd=directory):
             raise no_such_lab(name)
         yield

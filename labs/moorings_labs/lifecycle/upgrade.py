@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 
 from moorings_core import patience
 from moorings_core.config.cidr_checks import AGENT_PORT
+from moorings_core.polling import Attempts
 from moorings_core.restarts import code_stamp
 from moorings_core.store import active_store
 from moorings_core.terminal.progress import step
@@ -92,11 +92,11 @@ async def restart_outdated(lab: Lab, plans: Sequence[NodePlan], timeout: float) 
 
 async def _wait_until_started(programs: Sequence[Program]) -> None:
     """A program gets its stamp after its imports; one of an earlier release only opens its port."""
-    with suppress(TimeoutError):
-        async with patience.timeout(START_SECONDS):
-            for program in programs:
-                while not (program.stamp or program.is_listening()):
-                    await asyncio.sleep(POLL_SECONDS)
+    deadline = patience.Deadline(START_SECONDS)
+    for program in programs:
+        async for _ in Attempts(deadline, POLL_SECONDS):
+            if program.stamp or program.is_listening():
+                break
 
 
 def _has_store_in_memory(lab: Lab, server: NodePlan) -> bool:

@@ -8,11 +8,11 @@ import signal
 import socket
 import struct
 import sys
-import time
 from contextlib import suppress
 from pathlib import Path
 
 from moorings_core import programs
+from moorings_core.polling import poll
 from moorings_core.restarts import code_stamp
 
 from .directions import Counters
@@ -46,9 +46,7 @@ def start(directory: Path) -> None:
         command = [sys.executable, "-P", "-m", "moorings_labs.links.relay", str(directory)]
         limit = programs.GENEROUS_SECONDS
         programs.run(command, stdin=listener, stdout=log, stderr=log, start_new_session=True, pass_fds=[mark], timeout=limit, check=False)
-    deadline = time.monotonic() + TIMEOUT_SECONDS
-    while not pid(directory) and time.monotonic() < deadline:
-        time.sleep(POLL_SECONDS)
+    poll(lambda: pid(directory), TIMEOUT_SECONDS, POLL_SECONDS)
     follow(directory, "none")
 
 
@@ -71,11 +69,8 @@ def stop(directory: Path) -> None:
     if process := pid(directory):
         with suppress(ProcessLookupError):
             os.kill(process, signal.SIGKILL)
-        deadline = time.monotonic() + TIMEOUT_SECONDS
-        while _is_alive(process):
-            if time.monotonic() > deadline:
-                raise LinkError(f"the relay that shapes links, process {process}, does not exit")
-            time.sleep(POLL_SECONDS)
+        if not poll(lambda: not _is_alive(process), TIMEOUT_SECONDS, POLL_SECONDS):
+            raise LinkError(f"the relay that shapes links, process {process}, does not exit")
     (directory / SOCKET).unlink(missing_ok=True)
 
 

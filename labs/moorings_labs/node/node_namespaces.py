@@ -6,7 +6,6 @@ import json
 import shutil
 import subprocess
 import sys
-import time
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -14,6 +13,7 @@ from typing import NamedTuple
 
 from moorings_core import programs
 from moorings_core.kernel import mounts, parent_death_signal
+from moorings_core.polling import Attempts
 from moorings_core.ports.errors import MooringsError
 from moorings_labs.host import cgroups
 from moorings_labs.layout import Layout
@@ -74,14 +74,15 @@ def fork_all(plans: Sequence[NodePlan]) -> None:
 
 
 def _wait_booted(plan: NodePlan) -> None:
-    deadline = time.monotonic() + BOOT_SECONDS
-    while not (bare_machine.has_started(plan.layout, plan.node.name) if plan.is_bare else plan.booted.exists()):
-        if not pid_of(plan.layout, plan.node.name) or time.monotonic() > deadline:
-            last = last_lines(plan.layout, plan.node.name, "init")
-            if plan.is_bare:
-                last += last_lines(plan.layout, plan.node.name, "services")
-            raise NodeError(f"node {plan.node.name} did not get its mounts; the last lines of its PID 1:\n{last}")
-        time.sleep(POLL_SECONDS)
+    for _ in Attempts(BOOT_SECONDS, POLL_SECONDS):
+        if bare_machine.has_started(plan.layout, plan.node.name) if plan.is_bare else plan.booted.exists():
+            return
+        if not pid_of(plan.layout, plan.node.name):
+            break
+    last = last_lines(plan.layout, plan.node.name, "init")
+    if plan.is_bare:
+        last += last_lines(plan.layout, plan.node.name, "services")
+    raise NodeError(f"node {plan.node.name} did not get its mounts; the last lines of its PID 1:\n{last}")
 
 
 def _prepare(plan: NodePlan) -> Launch:

@@ -12,6 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from moorings_core import atomic_files
+from moorings_core.polling import Attempts
 from moorings_core.restarts import code_stamp
 from moorings_labs.host import cgroups
 from moorings_labs.layout import Layout
@@ -23,12 +24,12 @@ KILL_SECONDS, THAW_SECONDS = 10.0, 1.0
 
 def end_unknown(layout: Layout, node: str) -> list[int]:
     """End what is left in a node's cgroup, as where an `up` was killed before it noted a start; return what does not end."""
-    end = time.monotonic() + KILL_SECONDS
-    while (left := cgroups.members(layout.cgroup, node)) and time.monotonic() < end:
+    for _ in Attempts(KILL_SECONDS, 0.005):
+        if not (left := cgroups.members(layout.cgroup, node)):
+            break
         for pid in left:
             send(pid)
         cgroups.thaw_containers(layout.cgroup, node)
-        time.sleep(0.005)
     return left
 
 

@@ -17,6 +17,8 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 
+from moorings_core.polling import Attempts
+
 from .packets import ECHO_REQUEST, HEADER_BYTES, ICMP, icmp_error
 from .result import Outcome
 
@@ -100,15 +102,13 @@ class Probe:
             sock.send(b"." * (size - headers))
         except ConnectionError:
             return Answer("refused", errno.ECONNRESET)
-        deadline = time.monotonic() + timeout
-        while any(fcntl.ioctl(sock, termios.TIOCOUTQ, bytes(4))):  # no event tells of an acknowledgement
+        for _ in Attempts(timeout, POLL_SECONDS):  # no event tells of an acknowledgement
+            if not any(fcntl.ioctl(sock, termios.TIOCOUTQ, bytes(4))):
+                return Answer("reached", 0, size)
             error = sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
             if error in (errno.ECONNRESET, errno.EPIPE) and any(fcntl.ioctl(sock, termios.TIOCOUTQ, bytes(4))):
                 return Answer("refused", errno.ECONNRESET, size)
-            if time.monotonic() > deadline:
-                return Answer("dropped", 0, size)
-            time.sleep(POLL_SECONDS)
-        return Answer("reached", 0, size)
+        return Answer("dropped", 0, size)
 
     def _exchange(self, sock: socket.socket, timeout: float) -> Answer:
         payload = self.token.ljust(self.size - HEADER_BYTES[self.version] - 8, b".")

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import asyncio
-import time
-
+from moorings_core.polling import Attempts
 from moorings_core.ports.proxy import InspectableProxy, Proxy, ProxyError
 
 DRAIN_SECONDS = 330.0
@@ -31,8 +29,7 @@ async def clean_up(proxy: Proxy, backend: str, *, dry_run: bool = False) -> list
 
 
 async def _drain(proxy: Proxy, backend: str) -> None:
-    deadline = time.monotonic() + DRAIN_SECONDS
-    while not await proxy.handover():
-        if time.monotonic() >= deadline:
-            raise ProxyError(f"the proxy backend {backend} still has open connections. Run the command again when they have closed")
-        await asyncio.sleep(POLL_SECONDS)
+    async for _ in Attempts(DRAIN_SECONDS, POLL_SECONDS):
+        if await proxy.handover():
+            return
+    raise ProxyError(f"the proxy backend {backend} still has open connections. Run the command again when they have closed")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import socket
-import time
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import AsyncExitStack, contextmanager
 from dataclasses import replace
@@ -15,6 +14,7 @@ import pytest
 
 from moorings_core import patience
 from moorings_core.client.resources import ENDPOINT_SLICES, SERVICES
+from moorings_core.polling import Attempts
 from moorings_core.ports import dns
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext
@@ -134,8 +134,7 @@ class Cluster:
     def expect(self, name: str, kind: str, *values: str, rcode: str = "NOERROR", tcp: bool = False) -> Answer:
         """Ask until the records of a type have exactly these values, and return that answer: a change takes a moment."""
         last: object = None
-        deadline = patience.Deadline(WITHIN)
-        while not deadline.has_passed:
+        for _ in Attempts(patience.Deadline(WITHIN), POLL_SECONDS):
             if self._task is not None and self._task.done():
                 pytest.fail(f"the server has ended by itself: {self.outcome()!r}")
             try:
@@ -144,7 +143,6 @@ class Cluster:
                     return answer
             except (OSError, LookupError) as error:
                 last = error
-            time.sleep(POLL_SECONDS)
         pytest.fail(f"{name} {kind} has to be {[*values] or rcode} within {WITHIN:g} s, and the last answer is {last!r}")
 
     def wait(self, condition: Callable[[], object], message: str) -> None:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import json
 import socket
-import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
@@ -14,6 +13,7 @@ from pathlib import Path
 from typing import Any, TypeVar, cast
 
 from moorings_core import patience, programs
+from moorings_core.polling import Attempts
 from moorings_core.ports.client import Client, WatchEvent
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig
 from moorings_core.ports.node import NodeContext
@@ -38,13 +38,11 @@ def node_addresses(number: int) -> tuple[str, str]:
 
 def eventually(promise: str, condition: Callable[[], object]) -> None:
     """Wait until a condition holds without raising OSError."""
-    deadline = patience.Deadline(WITHIN)
-    while True:
+    for _ in Attempts(patience.Deadline(WITHIN), 0.05):
         with suppress(OSError):
             if condition():
                 return
-        assert not deadline.has_passed, f"{promise}: not within {WITHIN:g} s"
-        time.sleep(0.05)
+    raise AssertionError(f"{promise}: not within {WITHIN:g} s")
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,7 +13,6 @@ from moto.core.exceptions import ServiceException
 from tests.unit.cloud.aws_objects import port, service
 
 from moorings_cloud.aws import create_provider, provisioning
-from moorings_cloud.aws.provisioning import calls
 from moorings_cloud.engine import infrastructure
 from moorings_cloud.engine.errors import AccessDenied, CloudError, InvalidConfiguration, NoCapacity, QuotaExceeded
 from moorings_core.ports.provisioning import MachineState, ZoneExhausted
@@ -268,7 +267,7 @@ def test_an_instance_that_a_spot_request_launched_by_itself_is_named(aws, owner)
 @pytest.fixture
 def clock(aws, monkeypatch):
     """The provisioner's pauses pass on the double's clock."""
-    monkeypatch.setattr(calls, "time", SimpleNamespace(monotonic=lambda: aws.now, sleep=aws.pass_time))
+    monkeypatch.setattr("moorings_core.polling.time", SimpleNamespace(monotonic=lambda: aws.now, sleep=aws.pass_time))
 
 
 def refuse_for(seconds, aws, monkeypatch, operation, code, text):

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import itertools
-import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import TypeVar
@@ -11,6 +9,7 @@ from typing import TypeVar
 from moorings_cloud.aws.client import Api
 from moorings_cloud.engine.errors import AccessDenied, CloudError, ResourceNotFound
 from moorings_cloud.engine.infrastructure import RETRY
+from moorings_core.polling import Attempts
 from moorings_core.ports.cluster import ClusterConfig
 
 T = TypeVar("T")
@@ -37,15 +36,14 @@ def is_unknown_yet(error: CloudError) -> bool:
 
 def patiently(call: Callable[[], T], passes: Callable[[CloudError], bool] = is_unknown_yet) -> T:
     """Make a call, and again for up to SPREAD_SECONDS while its error is one that passes. Raises CloudError."""
-    deadline = time.monotonic() + SPREAD_SECONDS
-    for attempt in itertools.count(1):
+    for _ in Attempts(SPREAD_SECONDS, RETRY):
         try:
             return call()
         except CloudError as error:
-            if not passes(error) or time.monotonic() > deadline:
+            if not passes(error):
                 raise
-        time.sleep(RETRY.delay(attempt))
-    raise AssertionError("the last attempt returns or raises")
+            last_error = error
+    raise last_error
 
 
 @contextmanager

@@ -5,7 +5,6 @@ Sources: the discovery document serviceusage.v1; "Quota project overview" in Goo
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any, TypeVar
@@ -15,6 +14,7 @@ from moorings_cloud.gce.api import Api, load_credentials
 from moorings_cloud.gce.api_errors import ApiDisabled
 from moorings_cloud.gce.paths import Json, last
 from moorings_core.backoff import Backoff
+from moorings_core.polling import Attempts
 
 T = TypeVar("T")
 COMPUTE, IAM, RESOURCE_MANAGER = "compute", "iam", "cloudresourcemanager"
@@ -26,14 +26,10 @@ POLL = Backoff(0.1, 5.0)
 
 def poll(read: Callable[[], T | None], seconds: float, what: str) -> T:
     """Read until there is something, and return it. Raises CloudError when the time is over."""
-    deadline = time.monotonic() + seconds
-    attempt = 0
-    while (value := read()) is None:
-        if time.monotonic() > deadline:
-            raise CloudError(f"waited {seconds:.0f} s until {what}: run the command again")
-        attempt += 1
-        time.sleep(POLL.delay(attempt))
-    return value
+    for _ in Attempts(seconds, POLL):
+        if (value := read()) is not None:
+            return value
+    raise CloudError(f"waited {seconds:.0f} s until {what}: run the command again")
 
 
 @contextmanager

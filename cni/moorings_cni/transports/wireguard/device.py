@@ -12,6 +12,7 @@ from moorings_core.kernel.wireguard import module
 from moorings_core.kernel.wireguard.control import PATIENCE, Control
 from moorings_core.kernel.wireguard.settings import PeerSettings, Settings
 from moorings_core.log import get_logger
+from moorings_core.polling import Attempts
 from moorings_core.ports.network import NetworkError
 
 from . import handshakes, peer_plan
@@ -76,12 +77,10 @@ def _set_up(link: Link, control: Control) -> Settings:
     """Return the settings once the device has a port. wireguard-go needs a moment for that, and greets no peer before."""
     with rtnetlink.connect() as connection:
         connection.apply([rtnetlink.set_link(link.index, up=True)])
-    deadline = time.monotonic() + PATIENCE
-    while not (actual := control.read()).port:
-        if time.monotonic() > deadline:
-            raise NetworkError(f"{link.name} is up, but has opened no UDP port")
-        time.sleep(0.01)
-    return actual
+    for _ in Attempts(PATIENCE, 0.01):
+        if (actual := control.read()).port:
+            return actual
+    raise NetworkError(f"{link.name} is up, but has opened no UDP port")
 
 
 def _write_own(control: Control, own: Settings, actual: Settings) -> None:

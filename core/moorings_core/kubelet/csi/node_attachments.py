@@ -11,6 +11,7 @@ from collections.abc import Callable, Sequence
 
 from moorings_core.client.resources import NODES, VOLUME_ATTACHMENTS
 from moorings_core.component_helpers.csi_names import attachment_name, unique_name
+from moorings_core.polling import Attempts
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object
@@ -54,17 +55,15 @@ class NodeAttachments:
 
         Raises VolumeNotReady with what is in the way, AttachLimitExceeded where that is the number of volumes.
         """
-        name, end = attachment_name(driver, handle, self._node), asyncio.get_running_loop().time() + WAIT_SECONDS
-        while True:
+        name = attachment_name(driver, handle, self._node)
+        async for _ in Attempts(WAIT_SECONDS, POLL_SECONDS):
             status = await self._status(name)
             if status.get("attached"):
                 return dict(status.get("attachmentMetadata") or {})
-            if asyncio.get_running_loop().time() > end:
-                error = status.get("attachError") or {}
-                reason = error.get("message", "no attachment yet")
-                kind = AttachLimitExceeded if error.get("errorCode") == RESOURCE_EXHAUSTED else VolumeNotReady
-                raise kind(f"volume {handle} is not attached to {self._node}: {reason}")
-            await asyncio.sleep(POLL_SECONDS)
+        error = status.get("attachError") or {}
+        reason = error.get("message", "no attachment yet")
+        kind = AttachLimitExceeded if error.get("errorCode") == RESOURCE_EXHAUSTED else VolumeNotReady
+        raise kind(f"volume {handle} is not attached to {self._node}: {reason}")
 
     async def _status(self, name: str) -> Object:
         """An attachment that is being deleted says `attached` until the disk is gone. Source: upstream's verifyAttachmentStatus."""

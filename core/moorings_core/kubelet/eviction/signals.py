@@ -19,6 +19,7 @@ from moorings_core.kubelet.local_storage_eviction import measure
 from moorings_core.kubelet.pod_state import PodSettings
 from moorings_core.kubelet.volumes.volume_manager import PLUGINS
 from moorings_core.log import RepeatFilter, get_logger
+from moorings_core.polling import Attempts
 from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import POD_UID, ContainerUsage, Runtime, RuntimeFailure
 
@@ -79,12 +80,13 @@ class Signals:
 
     async def _counted_again(self) -> Sequence[ContainerUsage]:
         """Return the usage once the runtime has counted files again: a pod that has just filled the disk looks small until then."""
-        since, end = time.time(), time.monotonic() + COUNT_SECONDS
-        while True:
-            await asyncio.sleep(SETTLE_SECONDS)
+        since = time.time()
+        await asyncio.sleep(SETTLE_SECONDS)
+        async for _ in Attempts(COUNT_SECONDS - SETTLE_SECONDS, SETTLE_SECONDS):
             found = await self._runtime.usage()
-            if all(container.disk_at >= since for container in found) or time.monotonic() > end:
-                return found
+            if all(container.disk_at >= since for container in found):
+                break
+        return found
 
     def _is_one_filesystem(self) -> bool:
         return self._images is None or self._images.stat().st_dev == self._settings.root.stat().st_dev

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import asyncio
 import base64
-import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from datetime import UTC, datetime
@@ -29,6 +28,7 @@ from moorings_core.pki.ca_rotation import NAMESPACE, SECRET, Rotation
 from moorings_core.pki.encryption_keys import Keyring
 from moorings_core.pki.jwt_keys import TokenSigner
 from moorings_core.pki.trust_bundle import REACHED, TrustBundle
+from moorings_core.polling import Attempts
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError, NotFound, ServerTimeout, ServiceUnavailable
 from moorings_core.ports.objects import Object, key_of
@@ -140,13 +140,13 @@ class CaRotationDriver:
 
     async def _wait_for_servers(self, serial: int) -> list[str]:
         """Return those that are still behind when the time is over."""
-        end, behind = time.monotonic() + self._wait, [NO_ANSWER]
-        while True:
+        behind = [NO_ANSWER]
+        async for _ in Attempts(self._wait, POLL_SECONDS):
             with suppress(ServiceUnavailable, ServerTimeout):
                 behind = await self._ask(lambda client: _servers_behind(client, serial))
-            if not behind or time.monotonic() > end:
-                return behind
-            await asyncio.sleep(POLL_SECONDS)
+            if not behind:
+                break
+        return behind
 
     def _require_none(self, what: str, behind: list[str]) -> None:
         if behind:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import signal
-import time
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
@@ -14,6 +13,7 @@ from moorings_core.config import installation
 from moorings_core.config.installation import Flags
 from moorings_core.operations.install import systemd_units
 from moorings_core.operations.install.install_checks import AGENT_ROOT, InstallRefused
+from moorings_core.polling import poll
 from moorings_core.ports.cleanup import Removal
 
 from .installed import Installed
@@ -60,11 +60,9 @@ def _stop_process(pid: int, words: list[str]) -> None:
     """The command line tells that the number is still that process'."""
     with suppress(ProcessLookupError, FileNotFoundError):
         for number in (signal.SIGTERM, signal.SIGKILL):
-            deadline = time.monotonic() + STOP_SECONDS
             if _command_line(pid) == words:
                 os.kill(pid, number)
-            while _command_line(pid) == words and time.monotonic() < deadline:
-                time.sleep(POLL_SECONDS)
+            poll(lambda: _command_line(pid) != words, STOP_SECONDS, POLL_SECONDS)
 
 
 def _processes() -> Iterator[tuple[int, list[str]]]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shutil
-import time
 import warnings
 import weakref
 from collections.abc import Callable, Iterator, Sequence
@@ -12,6 +11,7 @@ from typing import TYPE_CHECKING, overload
 
 from moorings_core.kernel import packet_filter
 from moorings_core.kernel.packet_socket import Frame
+from moorings_core.polling import Attempts
 from moorings_labs import journal
 from moorings_labs.host import host_packages
 from moorings_labs.instruments.errors import BadArgument, IncompleteMeasurement, InstrumentError, InstrumentTimeout, require_range
@@ -99,17 +99,16 @@ class Capture(Measurement, Sequence["Packet"]):
 
     def wait_for(self, condition: Callable[[Packet], object] = bool, timeout: float = 30) -> Packet:
         """Return the first packet that meets a condition, waiting for it if need be. Raises InstrumentTimeout."""
-        deadline = time.monotonic() + timeout
         position = 0
-        while True:
+        for _ in Attempts(timeout, POLL_SECONDS):
             frames = self._read()[position:]
             position += len(frames)
             for packet in map(self._decode, frames):
                 if condition(packet):
                     return packet
-            if self._file.closed or time.monotonic() > deadline:
-                raise InstrumentTimeout(f"capture on {self._title}: no packet meets the condition; {self.report}")
-            time.sleep(POLL_SECONDS)
+            if self._file.closed:
+                break
+        raise InstrumentTimeout(f"capture on {self._title}: no packet meets the condition; {self.report}")
 
     def save(self, path: str | Path) -> None:
         """Stop, and copy the pcapng file to where it outlasts the lab."""

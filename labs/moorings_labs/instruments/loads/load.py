@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import time
 import warnings
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 
 from moorings_core.patience import Deadline
+from moorings_core.polling import Attempts
 from moorings_labs import journal
 from moorings_labs.endpoints import Endpoint
 from moorings_labs.instruments import names, sources
@@ -113,11 +113,12 @@ class Load(Measurement):
     def wait_answers(self, count: int = 1, timeout: float = 30) -> None:
         """Wait for so many more good answers. Raises InstrumentTimeout."""
         goal = self.answered + count
-        deadline = Deadline(timeout)
-        while (report := self.report).answered < goal:
-            if self._is_stopped or deadline.has_passed:
-                raise InstrumentTimeout(f"load of {self._title}: {goal - report.answered} of {count} responses are missing; {report}")
-            time.sleep(POLL_SECONDS)
+        for _ in Attempts(Deadline(timeout), POLL_SECONDS):
+            if (report := self.report).answered >= goal:
+                return
+            if self._is_stopped:
+                break
+        raise InstrumentTimeout(f"load of {self._title}: {goal - report.answered} of {count} responses are missing; {report}")
 
     def _record_outages(self, failures: list[Failure]) -> None:
         outages: list[list[Failure]] = []
