@@ -180,6 +180,8 @@ MOVED = {
     "moorings_core.scheduler.waiting_for_claims": "moorings_core.scheduler.volumes.waiting_for_claims",
     "moorings_core.store.swap_controller": "moorings_core.swaps.store.steps",
     "moorings_core.websocket": "moorings_core.http.websocket",
+    "moorings_csi.threads": "moorings_core.threads",
+    "moorings_gateway.node.threads": "moorings_core.threads",
     "moorings_labs.add_remove_node": "moorings_labs.lifecycle.add_remove_node",
     "moorings_labs.api_port": "moorings_labs.access.api_port",
     "moorings_labs.audit": "moorings_labs.host.leak_check",
@@ -207,6 +209,7 @@ MOVED = {
     "moorings_labs.exchange": "moorings_labs.swap",
     "moorings_labs.export": "moorings_labs.diagnostics.export",
     "moorings_labs.faults.links": "moorings_labs._released.fault_links",
+    "moorings_labs.file_lock": "moorings_core.file_lock",
     "moorings_labs.forwarder": "moorings_labs.networking.forwarder",
     "moorings_labs.golden": "moorings_labs.image.golden_image",
     "moorings_labs.golden_image": "moorings_labs.image.golden_image",
@@ -257,6 +260,7 @@ MOVED = {
     "moorings_labs.storage_readiness": "moorings_labs.lifecycle.storage_readiness",
     "moorings_labs.volume_loops": "moorings_labs.host.volume_loops",
     "moorings_proxy.http_pages": "moorings_core.http.pages",
+    "moorings_proxy.threads": "moorings_core.threads",
 }
 """Old name: new name, sorted. A package's entry covers its modules"""
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from moorings_core.protos import csi_pb2 as csi
+from moorings_core.threads import in_thread
 
 from . import capabilities, encryption
 from .errors import InvalidRequest, NoSuchVolume, PoolFull
@@ -15,7 +16,6 @@ from .messages import paged, require
 from .pool import Features, VolumeRequest
 from .records import VolumeRecord
 from .snapshots import Snapshots
-from .threads import in_thread
 from .volume_locks import VolumeLocks
 from .volumes import Volumes
 

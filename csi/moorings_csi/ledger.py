@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import fcntl
 import hashlib
 import threading
 from collections.abc import Callable, Iterator
@@ -11,7 +10,7 @@ from functools import wraps
 from pathlib import Path
 from typing import Concatenate, Literal, ParamSpec, Protocol, TextIO, TypeVar
 
-from moorings_core import release
+from moorings_core import file_lock, release
 
 from .errors import PoolFull, StorageError
 from .journal import Journal
@@ -57,8 +56,7 @@ class Ledger:
         if not self._shared:
             yield
             return
-        with (self._root / "lock.shared").open("w") as file:
-            fcntl.flock(file, fcntl.LOCK_EX)
+        with file_lock.exclusive(self._root / "lock.shared", create=True):
             yield
 
     def close(self) -> None:
@@ -123,9 +121,7 @@ def id_of(prefix: str, name: str) -> str:
 
 def _lock(path: Path) -> TextIO:
     file = path.open("w")
-    try:
-        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except OSError as error:
+    if not file_lock.try_exclusive(file):
         file.close()
-        raise StorageError(f"{path.parent} is in use by another driver") from error
+        raise StorageError(f"{path.parent} is in use by another driver")
     return file

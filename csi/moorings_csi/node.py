@@ -12,6 +12,7 @@ from pathlib import Path
 from moorings_core.kernel import mounts
 from moorings_core.log import get_logger
 from moorings_core.protos import csi_pb2 as csi
+from moorings_core.threads import in_thread
 
 from . import capabilities, luks, target_path
 from .controller import DriverTopology
@@ -21,7 +22,6 @@ from .ledger import Ledger
 from .messages import require
 from .records import VolumeRecord
 from .staging import Staging
-from .threads import in_thread
 from .volume_locks import VolumeLocks
 from .volumes import Volumes
 

@@ -13,13 +13,13 @@ from pathlib import Path
 from moorings_core.kernel import mounts, remote_mounts
 from moorings_core.kernel.remote_mounts import ClientEnded, RemoteMountError
 from moorings_core.protos import csi_pb2 as csi
+from moorings_core.threads import in_thread
 
 from . import capabilities, target_path
 from .errors import FailedPrecondition, NameTaken, NoSuchVolume, Unavailable
 from .image_pool import usage_from
 from .messages import require
 from .pool import Features
-from .threads import in_thread
 from .volume_locks import VolumeLocks
 
 Rpc = csi.NodeServiceCapability.RPC

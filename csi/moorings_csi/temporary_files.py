@@ -5,20 +5,20 @@ The directory is locked (flock, shared) while such a file is in use; removing th
 
 from __future__ import annotations
 
-import fcntl
-import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Literal
 from uuid import uuid4
 
+from moorings_core import file_lock
+
 
 @contextmanager
 def temporary_file(directory: Path, kind: Literal["probe", "template"]) -> Iterator[Path]:
     """Yield an empty file of mode 0600; it is gone afterwards."""
     file = directory / f".{kind}-{uuid4()}"
-    with _locked(directory, fcntl.LOCK_SH):
+    with file_lock.shared(directory):
         try:
             file.touch(mode=0o600)
             yield file
@@ -29,18 +29,8 @@ def temporary_file(directory: Path, kind: Literal["probe", "template"]) -> Itera
 def remove_temporary_files(directory: Path) -> None:
     """Remove temporary files that no living driver uses; while one uses some, all stay until the next call."""
     try:
-        with _locked(directory, fcntl.LOCK_EX | fcntl.LOCK_NB):
+        with file_lock.exclusive(directory, wait=False):
             for file in (*directory.glob(".probe-*"), *directory.glob(".template-*")):
                 file.unlink(missing_ok=True)
     except BlockingIOError:
         return
-
-
-@contextmanager
-def _locked(directory: Path, how: int) -> Iterator[None]:
-    descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
-    try:
-        fcntl.flock(descriptor, how)
-        yield
-    finally:
-        os.close(descriptor)

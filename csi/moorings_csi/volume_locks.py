@@ -9,8 +9,9 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Any, TypeVar
 
+from moorings_core.threads import in_thread
+
 from .errors import OperationPending
-from .threads import in_thread
 
 T = TypeVar("T")
 DRAIN_SECONDS = 10.0

@@ -7,7 +7,8 @@ import time
 from contextlib import suppress
 from dataclasses import asdict, dataclass
 
-from .file_lock import exclusive
+from moorings_core.file_lock import exclusive
+
 from .layout import Layout
 
 FILE = "journal.jsonl"

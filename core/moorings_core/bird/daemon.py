@@ -5,7 +5,6 @@ What each component wants is kept beside its configuration, so that either can b
 
 from __future__ import annotations
 
-import fcntl
 import json
 import re
 from collections.abc import Iterator, Sequence
@@ -14,7 +13,7 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
-from moorings_core import programs
+from moorings_core import file_lock, programs
 from moorings_core.kernel.open_file_limit import with_initial_limit
 from moorings_core.log import get_logger
 from moorings_core.polling import poll
@@ -107,8 +106,7 @@ class Bird:
     def _locked(self) -> Iterator[None]:
         """Let one component at a time change what bird does."""
         self._directory.mkdir(parents=True, exist_ok=True)
-        with (self._directory / "lock").open("w") as file:
-            fcntl.flock(file, fcntl.LOCK_EX)
+        with file_lock.exclusive(self._directory / "lock", create=True):
             yield
 
     def _read(self) -> dict[str, Any]:

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import ctypes
 import errno
-import fcntl
 import os
 import struct
 from collections.abc import Collection, Iterator, Mapping
@@ -17,6 +16,7 @@ from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
+from moorings_core import file_lock
 from moorings_core.ports.errors import MooringsError
 
 from .mounts import mount, mount_table
@@ -164,13 +164,9 @@ def detach(link: Path) -> None:
 
 def mount_file_system(where: Path = FILE_SYSTEM) -> None:
     """Mount the BPF file system if it is not there: once, as a second one would hide what is pinned in the first. Raises OSError."""
-    directory = os.open(where, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
-    try:
-        fcntl.flock(directory, fcntl.LOCK_EX)
+    with file_lock.exclusive(where):
         if not any(m.path == str(where) and m.fs_type == "bpf" for m in mount_table()):
             mount("bpf", where, "bpf")
-    finally:
-        os.close(directory)
 
 
 def cgroups() -> Path | None:

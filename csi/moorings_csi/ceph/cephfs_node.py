@@ -6,7 +6,7 @@ from functools import partial
 from pathlib import Path
 
 from moorings_core.protos import csi_pb2 as csi
-from moorings_csi.threads import in_thread
+from moorings_core.threads import in_thread
 
 from .cephfs_mounts import Filesystem
 from .controller import volume_id

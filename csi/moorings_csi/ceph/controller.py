@@ -8,7 +8,7 @@ from functools import partial
 from moorings_core.protos import csi_pb2 as csi
 from moorings_csi import capabilities, mkfs
 from moorings_csi.disks import luks_volumes, volume_request
-from moorings_csi.disks.operations import Operations, in_thread
+from moorings_csi.disks.operations import Operations, storage_call
 from moorings_csi.encryption import CLASS_PARAMETERS, ENCRYPTED, HEADER
 from moorings_csi.errors import InvalidRequest, NoSuchSnapshot, NoSuchVolume
 from moorings_csi.messages import require, timestamp
@@ -74,7 +74,7 @@ class Controller:
         require(request, "volume_id")
         capabilities.check(request.volume_capabilities)
         volume = volume_id(request.volume_id)
-        await in_thread(partial(self._volumes.size, await self._credentials.for_call(request.secrets, volume.place), volume))
+        await storage_call(partial(self._volumes.size, await self._credentials.for_call(request.secrets, volume.place), volume))
         if reason := self._unsupported(request.volume_capabilities):
             return csi.ValidateVolumeCapabilitiesResponse(message=reason)
         confirmed = csi.ValidateVolumeCapabilitiesResponse.Confirmed(

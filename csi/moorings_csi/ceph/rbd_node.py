@@ -11,7 +11,7 @@ from moorings_core.log import get_logger
 from moorings_core.protos import csi_pb2 as csi
 from moorings_csi import luks, target_path
 from moorings_csi.disks.node import DeviceNode
-from moorings_csi.disks.operations import Operations, in_thread
+from moorings_csi.disks.operations import Operations, storage_call
 from moorings_csi.errors import FailedPrecondition, NoSuchVolume, StorageError
 
 from .connection import Ceph
@@ -51,15 +51,15 @@ class RbdNode(DeviceNode):
     async def NodeGetVolumeStats(self, request: csi.NodeGetVolumeStatsRequest) -> csi.NodeGetVolumeStatsResponse:
         """Return the usage, and whether the image's client still runs."""
         answer = await super().NodeGetVolumeStats(request)
-        mapping = await in_thread(partial(self._mappings.find, volume_id(request.volume_id)))
-        if mapping is not None and not await in_thread(mapping.is_serving):
+        mapping = await storage_call(partial(self._mappings.find, volume_id(request.volume_id)))
+        if mapping is not None and not await storage_call(mapping.is_serving):
             answer.volume_condition.abnormal = True
             answer.volume_condition.message = "the process that maps this volume has exited: delete the pod to have it mapped again"
         return answer
 
     async def _lift(self, image: Id, client: str) -> None:
         try:
-            await in_thread(partial(self._mappings.lift_fence, await self._credentials.for_call({}, image.place), image, client))
+            await storage_call(partial(self._mappings.lift_fence, await self._credentials.for_call({}, image.place), image, client))
         except StorageError as error:
             log.info("a client that has ended stays on the blocklist", client=client, error=str(error))
 

@@ -15,7 +15,7 @@ from moorings_csi.failpoints import failpoint
 from moorings_csi.messages import entries, require
 
 from . import luks_volumes, volume_request
-from .operations import Operations, in_thread
+from .operations import Operations, storage_call
 from .volume_request import ZONE, volume
 
 Rpc = csi.ControllerServiceCapability.RPC
@@ -92,7 +92,7 @@ class Controller:
         """Say whether a disk can be used in these ways."""
         require(request, "volume_id")
         capabilities.check(request.volume_capabilities)
-        await in_thread(partial(self._disks.get, request.volume_id))
+        await storage_call(partial(self._disks.get, request.volume_id))
         if reason := volume_request.unsupported(request.volume_capabilities, self._features):
             return csi.ValidateVolumeCapabilitiesResponse(message=reason)
         confirmed = csi.ValidateVolumeCapabilitiesResponse.Confirmed(
@@ -105,7 +105,7 @@ class Controller:
 
     async def ListVolumes(self, request: csi.ListVolumesRequest) -> csi.ListVolumesResponse:
         """Return the disks of this cluster with the machines that have them."""
-        page = await in_thread(partial(self._disks.list, request.starting_token, entries(request.max_entries)))
+        page = await storage_call(partial(self._disks.list, request.starting_token, entries(request.max_entries)))
         Status, Entry = csi.ListVolumesResponse.VolumeStatus, csi.ListVolumesResponse.Entry
         listed = [Entry(volume=volume(disk), status=Status(published_node_ids=sorted(disk.attached))) for disk in page.items]
         return csi.ListVolumesResponse(entries=listed, next_token=page.token)
@@ -113,7 +113,7 @@ class Controller:
     async def ControllerGetVolume(self, request: csi.ControllerGetVolumeRequest) -> csi.ControllerGetVolumeResponse:
         """Return a disk with the machines that have it."""
         require(request, "volume_id")
-        disk: Disk = await in_thread(partial(self._disks.get, request.volume_id))
+        disk: Disk = await storage_call(partial(self._disks.get, request.volume_id))
         status = csi.ControllerGetVolumeResponse.VolumeStatus(published_node_ids=sorted(disk.attached))
         return csi.ControllerGetVolumeResponse(volume=volume(disk), status=status)
 
@@ -146,7 +146,7 @@ class Controller:
     async def _machines_of(self, disk: str) -> Sequence[str]:
         """Return the machines that have a disk, none for one that is gone."""
         try:
-            found: Disk = await in_thread(partial(self._disks.get, disk))
+            found: Disk = await storage_call(partial(self._disks.get, disk))
         except NoSuchVolume:
             return ()
         return found.attached
@@ -155,11 +155,11 @@ class Controller:
         """Return the least size of a copy, 0 for an empty disk. Raises NoSuchSnapshot, NoSuchVolume."""
         kind = source.WhichOneof("type")
         if kind == "volume":
-            disk: Disk = await in_thread(partial(self._disks.get, source.volume.volume_id))
+            disk: Disk = await storage_call(partial(self._disks.get, source.volume.volume_id))
             return disk.size
         if kind == "snapshot":
             name = source.snapshot.snapshot_id
-            found = (await in_thread(partial(self._disks.snapshots, "", 1, snapshot=name))).items
+            found = (await storage_call(partial(self._disks.snapshots, "", 1, snapshot=name))).items
             if not found:
                 raise NoSuchSnapshot(f"no snapshot {name!r}")
             return int(found[0].size)

@@ -28,7 +28,7 @@ from . import luks_volumes, volume_request
 from .controller import Controller
 from .node import Node
 from .node_machine import NodeMachine
-from .operations import Operations, in_thread
+from .operations import Operations, storage_call
 from .snapshots import SnapshottingController
 
 log = get_logger(__name__)
@@ -70,7 +70,7 @@ class DiskDriver:
     async def open_disks(self) -> Disks:
         """Return the cloud's disks for this cluster. Raises StorageError, ApiError, BrokenBackend."""
         given = {**self.parameters, CLUSTER: self.parameters.get(CLUSTER) or await self._cluster()}
-        return await in_thread(partial(backends.disks, self.backend, given))
+        return await storage_call(partial(backends.disks, self.backend, given))
 
     def services(self, disks: Disks, machine: NodeMachine) -> list[Service]:
         """Return the CSI services of the role."""

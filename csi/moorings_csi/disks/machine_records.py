@@ -24,7 +24,7 @@ from moorings_core.ports.sites import MAIN_SITE_NODES
 from moorings_core.supervise import until
 from moorings_csi.errors import StorageError, Unavailable
 
-from .operations import in_thread
+from .operations import storage_call
 
 PREFIX = "machine.storage.moorings.dev/"
 VERSION = 1
@@ -62,7 +62,7 @@ class MachineRecorder:
             return
         subject = _subject(node)
         try:
-            machine = await in_thread(partial(self._disks.machine, node["spec"]["providerID"]))
+            machine = await storage_call(partial(self._disks.machine, node["spec"]["providerID"]))
         except StorageError as error:
             self._events.event(node, "Warning", "DiskMachineUnknown", f"{self._driver} can't read the node's machine: {error}", every=600)
             raise

@@ -30,7 +30,7 @@ from .controller import ATTACHED
 from .luks_volumes import LUKS
 from .machine_records import RecordedMachine
 from .node_machine import NodeMachine
-from .operations import Operations, in_thread
+from .operations import Operations, storage_call
 from .volume_request import ZONE
 
 Rpc = csi.NodeServiceCapability.RPC
@@ -89,7 +89,7 @@ class DeviceNode(ABC):
     async def NodeGetVolumeStats(self, request: csi.NodeGetVolumeStatsRequest) -> csi.NodeGetVolumeStatsResponse:
         """Return bytes and inodes of the mounted file system, or the size of the device; and whether all is well."""
         require(request, "volume_id", "volume_path")
-        return await in_thread(partial(_usage, request.volume_id, Path(request.volume_path)))
+        return await storage_call(partial(_usage, request.volume_id, Path(request.volume_path)))
 
     def _check(self, capability: csi.VolumeCapability) -> None:
         capabilities.check([capability] if capability.ByteSize() else [])

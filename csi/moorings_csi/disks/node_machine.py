@@ -14,7 +14,7 @@ from moorings_core.ports.objects import Object
 from moorings_core.supervise import until
 from moorings_csi.errors import StorageError, Unavailable
 
-from .operations import in_thread
+from .operations import storage_call
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,7 +28,7 @@ class NodeMachine:
 
     async def get(self) -> Machine:
         """Return the machine as the cloud has it now. Raises StorageError, ApiError."""
-        return await in_thread(partial(self.disks.machine, await self._provider_id()))
+        return await storage_call(partial(self.disks.machine, await self._provider_id()))
 
     async def wait(self) -> None:
         """Return as soon as the Node says which machine it is: a cloud controller writes that after the node has joined."""

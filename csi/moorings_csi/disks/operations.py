@@ -7,15 +7,14 @@ of its own, the first could take effect after what was asked for later: a disk w
 from __future__ import annotations
 
 import asyncio
-import threading
 from collections.abc import Callable
-from concurrent.futures import Future
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
 from weakref import WeakValueDictionary
 
 from moorings_core.log import get_logger
 from moorings_core.ports.disks import DiskError
+from moorings_core.threads import in_thread
 from moorings_csi.errors import OperationPending
 
 from .errors import translated
@@ -63,7 +62,7 @@ class Operations:
         async with lock, self._threads:
             if operation.is_replaced:
                 raise OperationPending(f"{topic}: superseded by a later call")
-            return await in_thread(work)
+            return await storage_call(work)
 
     def _ended(self, topic: str, operation: _Operation) -> None:
         if self._latest.get(topic) is operation:
@@ -72,19 +71,9 @@ class Operations:
             log.info("operation failed", topic=topic, error=str(error))  # its caller may have gone
 
 
-async def in_thread(work: Callable[[], T]) -> T:
-    """Return what a function returns that blocks; its thread does not hold up the end of the process. Raises StorageError."""
-    future: Future[T] = Future()
-    future.set_running_or_notify_cancel()
-
-    def run() -> None:
-        try:
-            future.set_result(work())
-        except BaseException as error:
-            future.set_exception(error)
-
-    threading.Thread(target=run, name="disks", daemon=True).start()
+async def storage_call(work: Callable[[], T]) -> T:
+    """Return what a blocking function returns, from a thread of its own. Raises StorageError, also in place of a DiskError."""
     try:
-        return await asyncio.wrap_future(future)
+        return await in_thread(work)
     except DiskError as error:
         raise translated(error) from error

@@ -10,7 +10,7 @@ from moorings_csi.errors import NoSuchSnapshot
 from moorings_csi.messages import entries, require, timestamp
 
 from .controller import Controller, done
-from .operations import in_thread
+from .operations import storage_call
 
 
 class SnapshottingController(Controller):
@@ -34,14 +34,14 @@ class SnapshottingController(Controller):
     async def ListSnapshots(self, request: csi.ListSnapshotsRequest) -> csi.ListSnapshotsResponse:
         """Return all snapshots, or those of a disk, or the one that was named."""
         most, disk, name = entries(request.max_entries), request.source_volume_id, request.snapshot_id
-        page = await in_thread(partial(self._disks.snapshots, request.starting_token, most, disk=disk, snapshot=name))
+        page = await storage_call(partial(self._disks.snapshots, request.starting_token, most, disk=disk, snapshot=name))
         listed = [csi.ListSnapshotsResponse.Entry(snapshot=message(each)) for each in page.items]
         return csi.ListSnapshotsResponse(entries=listed, next_token=page.token)
 
     async def GetSnapshot(self, request: csi.GetSnapshotRequest) -> csi.GetSnapshotResponse:
         """Return one snapshot."""
         require(request, "snapshot_id")
-        found = (await in_thread(partial(self._disks.snapshots, "", 1, snapshot=request.snapshot_id))).items
+        found = (await storage_call(partial(self._disks.snapshots, "", 1, snapshot=request.snapshot_id))).items
         if not found:
             raise NoSuchSnapshot(f"no snapshot {request.snapshot_id!r}")
         return csi.GetSnapshotResponse(snapshot=message(found[0]))

@@ -6,16 +6,16 @@ root/volumes/NAME@ID.pv behind a loop device, and the machine's groups and devic
 
 from __future__ import annotations
 
-import fcntl
 import os
 import secrets
 import threading
-import time
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+from moorings_core import file_lock
 from moorings_core.atomic_files import sync_directory
 from moorings_core.kernel import loop_devices
+from moorings_core.polling import poll
 from moorings_csi.errors import StorageError, Unavailable
 from moorings_csi.loop_files import SECTOR
 
@@ -36,15 +36,8 @@ class Groups:
 
     def wait_for_predecessor(self) -> None:
         """Return when the commands of a driver that was killed have ended, so that recovery sees their result. Raises Unavailable."""
-        deadline = time.monotonic() + WAIT_SECONDS
-        while True:
-            try:
-                fcntl.flock(self._lock_file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                return
-            except BlockingIOError:
-                if time.monotonic() > deadline:
-                    raise Unavailable(f"an LVM command of the previous driver still runs: see `fuser -v {self._lock_file.name}`") from None
-                time.sleep(0.05)
+        if not poll(lambda: file_lock.try_exclusive(self._lock_file), WAIT_SECONDS, 0.05):
+            raise Unavailable(f"an LVM command of the previous driver still runs: see `fuser -v {self._lock_file.name}`")
 
     def get(self, name: str) -> VolumeGroup:
         """Return a group, which on a host may not exist. Raises StorageError."""

@@ -8,8 +8,8 @@ from collections.abc import Sequence
 
 from moorings_core import problems
 from moorings_core.log import get_logger
+from moorings_core.threads import in_thread
 from moorings_csi.errors import StorageError, Unavailable
-from moorings_csi.threads import in_thread
 
 from .groups import Groups
 from .locations import Locations, thin_pool_of

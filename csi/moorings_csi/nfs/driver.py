@@ -10,12 +10,12 @@ from typing import Any
 from moorings_core.entry_points import version
 from moorings_core.log import get_logger
 from moorings_core.protos.services import CONTROLLER, IDENTITY, NODE
+from moorings_core.threads import in_thread
 from moorings_csi.identity import Identity
 from moorings_csi.ledger import Role
 from moorings_csi.registration import registered, until_deleted
 from moorings_csi.server import Service, serving
 from moorings_csi.shared_node import FEATURES, SharedNode
-from moorings_csi.threads import in_thread
 from moorings_csi.volume_locks import VolumeLocks
 
 from . import handle, requirements

@@ -16,10 +16,10 @@ from moorings_core.log import get_logger
 from moorings_core.monitoring.metrics import Metric
 from moorings_core.ports.gateway import RUN_DIRECTORY
 from moorings_core.ports.node import NodeContext
+from moorings_core.threads import run_to_completion
 from moorings_gateway.model import is_udp, node_ports
 from moorings_gateway.node.data_plane import internal_ranges
 from moorings_gateway.node.endpoints import Endpoints
-from moorings_gateway.node.threads import to_completion
 from moorings_gateway.parameters import IDLE_SECONDS, MAX_CONNECTIONS, RELOAD_GRACE_SECONDS
 from moorings_gateway.routing_table import Changes, RoutingTable
 
@@ -102,7 +102,7 @@ class Haproxy:
         """Start a last process without node ports: a stopping one needs a successor for kept connections and for its own requests."""
         self._settings = replace(self._settings, is_last=True)
         if table.frontends:
-            await to_completion(asyncio.to_thread(self._start_last, table, endpoints))
+            await run_to_completion(self._start_last, table, endpoints)
 
     def _start_last(self, table: RoutingTable, endpoints: Endpoints) -> None:
         try:
@@ -114,7 +114,7 @@ class Haproxy:
 
     async def stop(self) -> None:
         """Let HAProxy finish its connections and end."""
-        await to_completion(asyncio.to_thread(self._process.stop))
+        await run_to_completion(self._process.stop)
 
     async def _apply(self, commands: Sequence[str]) -> bool:
         if self._api is None:
@@ -131,7 +131,7 @@ class Haproxy:
         self._state, started = None, time.monotonic()
         if not table.frontends:
             return
-        self._state = await to_completion(asyncio.to_thread(self._start, table, endpoints))
+        self._state = await run_to_completion(self._start, table, endpoints)
         await self.close()
         self._api = await RuntimeApi.connect(self._settings.directory / SOCKET, await asyncio.to_thread(self._process.running))
         self.reloads += 1

@@ -12,12 +12,12 @@ from moorings_core.client.resources import ENDPOINT_SLICES, SECRETS
 from moorings_core.ports.gateway import NAMESPACE
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.threads import run_to_completion
 from moorings_gateway import model
 from moorings_gateway.resources import FRAGMENT
 from moorings_gateway.routing_table import Changes, RoutingTable
 
 from .endpoints import Endpoints, trim_slice
-from .threads import to_completion
 
 TICK_SECONDS = 0.25
 SYNC_SECONDS = 600
@@ -95,7 +95,7 @@ class Feed:
     async def _take_pending(self) -> tuple[Changes, set[str]]:
         fragments, slices = self._pending
         self._pending = [{}, {}]
-        return await to_completion(asyncio.to_thread(self._take_in, fragments, slices)) if fragments or slices else (Changes(), set())
+        return await run_to_completion(self._take_in, fragments, slices) if fragments or slices else (Changes(), set())
 
     def _take_in(self, fragments: Pending, slices: Pending) -> tuple[Changes, set[str]]:
         changes = Changes()

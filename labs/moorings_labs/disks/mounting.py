@@ -13,9 +13,9 @@ from contextlib import suppress
 
 from moorings_core import programs
 from moorings_core.atomic_files import sync_directory
+from moorings_core.file_lock import exclusive
 from moorings_core.kernel import filesystems, loop_devices, mounts
 from moorings_core.polling import poll
-from moorings_labs.file_lock import exclusive
 from moorings_labs.host import volume_loops
 from moorings_labs.layout import Layout
 from moorings_labs.node import node_processes

@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-import fcntl
 import os
 import threading
 import time
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 
+from moorings_core.file_lock import exclusive, try_exclusive
 from moorings_core.polling import poll
 from moorings_labs import layout as layouts
-from moorings_labs.file_lock import exclusive
 from moorings_labs.lab import LabError, LabTimeout, no_such_lab
 
 FAULTS_WAIT_SECONDS = 100.0
@@ -37,12 +36,9 @@ def is_changing(name: str) -> bool:
     """Whether another process makes, changes or removes a lab at the moment."""
     try:
         with (layouts.root() / f".{name}.lock").open() as file:
-            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            return not try_exclusive(file)
     except FileNotFoundError:
         return False
-    except BlockingIOError:
-        return True
-    return False
 
 
 @contextmanager
@@ -67,8 +63,7 @@ def _locked(name: str, own_mark: str) -> Iterator[None]:
     path = layouts.root() / f".{name}.lock"
     with path.open("a+") as file:
         try:
-            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            same = path.stat().st_ino == os.fstat(file.fileno()).st_ino  # its last holder may have removed it meanwhile
+            same = try_exclusive(file) and path.stat().st_ino == os.fstat(file.fileno()).st_ino  # its last holder may have removed it
         except OSError:
             same = False
         if not same:
@@ -96,18 +91,10 @@ def faults_locked(name: str) -> Iterator[None]:
     except FileNotFoundError:
         raise no_such_lab(name) from None
     try:
-        if not poll(lambda: _try_lock(directory), FAULTS_WAIT_SECONDS, POLL_SECONDS):
+        if not poll(lambda: try_exclusive(directory), FAULTS_WAIT_SECONDS, POLL_SECONDS):
             raise LabTimeout(f"another process has been changing the faults of lab {name} for {FAULTS_WAIT_SECONDS:g}s: see `lslocks`")
         if not os.access("state.json", os.F_OK, dir_fd=directory):
             raise no_such_lab(name)
         yield
     finally:
         os.close(directory)
-
-
-def _try_lock(descriptor: int) -> bool:
-    try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except BlockingIOError:
-        return False
-    return True

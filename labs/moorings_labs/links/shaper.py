@@ -7,10 +7,10 @@ from dataclasses import replace
 from functools import reduce
 from pathlib import Path
 
+from moorings_core.file_lock import exclusive
 from moorings_core.kernel import namespaces, rtnetlink
 from moorings_core.kernel.rtnetlink import emulation
 from moorings_core.ports.links import LinkProperties
-from moorings_labs.file_lock import exclusive
 
 from . import directions, netem, queue_rules, relay_client
 from .directions import Counters, Direction

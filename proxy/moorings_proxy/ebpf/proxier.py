@@ -10,10 +10,10 @@ from moorings_core.kernel.namespaces import own
 from moorings_core.kernel.nftables import wire
 from moorings_core.log import get_logger
 from moorings_core.ports.proxy import Delta, ProxyError, ProxySettings, Table
+from moorings_core.threads import run_to_completion
 from moorings_proxy.nftables.family_table import FamilyTable
 from moorings_proxy.nftables.proxier import INLINE, NftablesProxy
 from moorings_proxy.nftables.ruleset import Ruleset
-from moorings_proxy.threads import run_to_completion
 
 from .maps import ServiceMaps
 from .pinned_programs import PinnedPrograms, directory_of

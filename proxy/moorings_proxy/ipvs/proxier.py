@@ -12,10 +12,10 @@ from moorings_core.kernel.nftables import Batch, Commands, Connection, wire
 from moorings_core.kernel.nftables.element_diff import Element
 from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import Delta, ProxyError, ProxySettings, ServiceEntry, Table
+from moorings_core.threads import run_to_completion
 from moorings_proxy.nftables.family_table import FamilyTable
 from moorings_proxy.nftables.proxier import NftablesProxy
 from moorings_proxy.nftables.service_elements import Rendered, VirtualServer
-from moorings_proxy.threads import run_to_completion
 
 from . import routes
 from .arp_filter import ArpFilter

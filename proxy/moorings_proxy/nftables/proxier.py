@@ -15,10 +15,10 @@ from moorings_core.kernel.nftables import Commands, Monitor, connect, wire
 from moorings_core.log import get_logger
 from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import Delta, ProxySettings, ServiceEntry, Table
+from moorings_core.threads import run_to_completion
 from moorings_proxy import conntrack_limit
 from moorings_proxy.conntrack_cleanup import PROTOCOLS, Wanted, has_node_ports, stale, suspects
 from moorings_proxy.packed_table import PackedTable
-from moorings_proxy.threads import run_to_completion
 
 from .family_table import FamilyTable
 from .ruleset import TABLE, Ruleset

@@ -9,7 +9,7 @@ import pytest
 
 from moorings_core.ports.disks import DiskError, DiskInUse, DiskNotFound, DiskQuota, DiskRefused
 from moorings_csi import errors
-from moorings_csi.disks.operations import Operations, in_thread
+from moorings_csi.disks.operations import Operations, storage_call
 from moorings_testing.waiting import until
 
 
@@ -132,4 +132,4 @@ async def test_errors_of_the_cloud_are_those_of_the_specification(raised, told):
         raise raised("as asked")
 
     with pytest.raises(told, match="as asked"):
-        await in_thread(work)
+        await storage_call(work)

@@ -5,14 +5,12 @@ Its TUN link exists exactly as long as it runs. Source: wireguard-go's main.go a
 
 from __future__ import annotations
 
-import fcntl
-import os
 import socket
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core import file_lock, programs
 from moorings_core.kernel.open_file_limit import with_initial_limit
 
 from .control import PATIENCE, Control
@@ -26,9 +24,7 @@ SOCKETS = Path("/var/run/wireguard")
 def start(program: str, names: Iterable[str]) -> str:
     """Start a daemon in the calling thread's network namespace, with the first name whose socket is free; return that. Raises OSError."""
     SOCKETS.mkdir(parents=True, exist_ok=True)
-    directory = os.open(SOCKETS, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        fcntl.flock(directory, fcntl.LOCK_EX)
+    with file_lock.exclusive(SOCKETS):
         name = next((name for name in names if not is_listening(name)), None)
         if name is None:
             raise OSError(f"all sockets for {PROGRAM} in {SOCKETS} are in use")
@@ -36,8 +32,6 @@ def start(program: str, names: Iterable[str]) -> str:
         with control(name) as daemon:
             daemon.read()  # until it answers, it may still reset the link's MTU
         return name
-    finally:
-        os.close(directory)
 
 
 def _start_daemon(program: str, name: str) -> None:
