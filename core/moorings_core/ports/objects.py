@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
@@ -76,3 +76,28 @@ def annotations_of(obj: Object) -> Mapping[str, str]:
 def is_deleting(obj: Object) -> bool:
     """Whether an object's deletion has been requested."""
     return bool(obj["metadata"].get("deletionTimestamp"))
+
+
+def annotation_of(obj: Object, key: str) -> str:
+    """Return one annotation, "" if the object lacks it."""
+    return annotations_of(obj).get(key) or ""
+
+
+def finalizers_of(obj: Object) -> Sequence[str]:
+    """Return an object's finalizers."""
+    return obj["metadata"].get("finalizers") or ()
+
+
+def condition_of(obj: Object, kind: str) -> Object | None:
+    """Return the condition of a type from an object's status, or None."""
+    condition: Object
+    for condition in (obj.get("status") or {}).get("conditions") or ():
+        if condition.get("type") == kind:
+            return condition
+    return None
+
+
+def condition_status(obj: Object, kind: str) -> str:
+    """Return "True", "False" or "Unknown"; "" if the object lacks the condition."""
+    status: str = (condition_of(obj, kind) or {}).get("status", "")
+    return status
