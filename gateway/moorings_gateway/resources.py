@@ -1,7 +1,7 @@
 """The resources of Ingress and the Gateway API, and the names of moorings' own labels and annotations."""
 
 from moorings_core.ports.gateway import SERVED_PORTS
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, condition_status
 
 GROUP = "gateway.networking.k8s.io"
 GATEWAY_CLASSES = Resource(GROUP, "v1", "gatewayclasses", "GatewayClass", False)
@@ -27,5 +27,4 @@ def served_ports(node: Object) -> set[int]:
 
 def is_reachable(node: Object) -> bool:
     """Whether a Node still sends heartbeats."""
-    conditions = (node.get("status") or {}).get("conditions") or ()
-    return not any(condition["type"] == "Ready" and condition["status"] == "Unknown" for condition in conditions)
+    return condition_status(node, "Ready") != "Unknown"

@@ -22,7 +22,7 @@ from moorings_core.client.resources import NODES
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Patch
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_of
 
 from .context import Cloud
 from .nodes import NodeSet, is_of, routed_facts
@@ -200,8 +200,8 @@ class RouteController:
 
 def _condition(node: Object) -> tuple[str, str]:
     """Return status and reason of NetworkUnavailable."""
-    conditions = (node.get("status") or {}).get("conditions") or ()
-    return next(((each["status"], each.get("reason", "")) for each in conditions if each["type"] == "NetworkUnavailable"), ("", ""))
+    condition = condition_of(node, "NetworkUnavailable") or {}
+    return condition.get("status", ""), condition.get("reason", "")
 
 
 def _patch(status: str, reason: str, message: str) -> Object:

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from moorings_cloud.engine.errors import CloudError
 from moorings_cloud.engine.stacks import StackError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_of
 
 from .services import ingress_of, with_mode
 
@@ -39,7 +39,7 @@ def status_patch(service: Object, condition: str, ingress: Sequence[Object] | No
     status: Object = {}
     if ingress is not None and with_mode(list(ingress)) != with_mode(ingress_of(service)):
         status["loadBalancer"] = {"ingress": list(ingress) or None}
-    known = next((each for each in (service.get("status") or {}).get("conditions") or () if each["type"] == condition), None)
+    known = condition_of(service, condition)
     if readiness is None:
         status |= {} if known is None else {"conditions": [{"type": condition, "$patch": "delete"}]}
     else:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from moorings_cloud.engine.provider import Provider
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, finalizers_of
 
 FINALIZER = "service.kubernetes.io/load-balancer-cleanup"
 """Keeps a Service until its load balancer is gone. Source: k8s.io/cloud-provider/service/helpers"""
@@ -36,7 +36,7 @@ def wants_load_balancer(service: Object, classes: Collection[str]) -> bool:
 
 def has_finalizer(service: Object) -> bool:
     """Whether a Service waits for the end of its load balancer."""
-    return FINALIZER in (service["metadata"].get("finalizers") or ())
+    return FINALIZER in finalizers_of(service)
 
 
 def needs_cleanup(service: Object, classes: Collection[str]) -> bool:

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 from moorings_cloud.engine.access import refuse_foreign_internal
 from moorings_cloud.engine.errors import InvalidConfiguration
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 from moorings_core.values.durations import seconds_of
 
 GKE, GOOGLE = "networking.gke.io/", "cloud.google.com/"
@@ -107,11 +107,6 @@ def warnings_of(service: Object) -> Sequence[str]:
         ),
     }
     return found + [f"annotation {name} {text}" for name, (doubtful, text) in doubts.items() if name in notes and doubtful]
-
-
-def annotations_of(service: Object) -> Mapping[str, str]:
-    """Return the annotations of an object."""
-    return service["metadata"].get("annotations") or {}
 
 
 def is_internal(service: Object) -> bool:

@@ -10,6 +10,7 @@ import asyncio
 from collections.abc import Callable
 
 from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS
+from moorings_core.component_helpers.conditions import is_true
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, NotFound
@@ -128,5 +129,4 @@ async def _write(client: Client, wanted: Object, is_ours: Callable[[Object], boo
 
 
 def _is_served(stored: Object) -> bool:
-    conditions = (stored.get("status") or {}).get("conditions") or ()
-    return any(each["type"] == "Established" and each["status"] == "True" for each in conditions)
+    return is_true(stored, "Established")

@@ -21,7 +21,7 @@ from moorings_core.client.resources import API_SERVER_LEASES, LEASES
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotation_of
 
 log = get_logger(__name__)
 NAMESPACE = "kube-system"
@@ -111,7 +111,7 @@ class IdentityLease:
 
 def address_of(lease: Object) -> str:
     """Return the address of a Lease's server, "" where it is not one of moorings."""
-    return str((lease["metadata"].get("annotations") or {}).get(ADDRESS, ""))
+    return annotation_of(lease, ADDRESS)
 
 
 def status_of(lease: Object) -> dict[str, Any]:

@@ -12,11 +12,6 @@ from moorings_core.ports.objects import Object
 from moorings_core.scheme.printer_column import AGE, NAME, Column, field_column, selector
 
 
-def condition_of(obj: Object, name: str) -> Object | None:
-    conditions = (obj.get("status") or {}).get("conditions") or ()
-    return next((c for c in conditions if c.get("type") == name), None)
-
-
 def count_column(name: str, *paths: str, kind: str = "string") -> Column:
     readers = [field_column("", path, ()).cell for path in paths]
     return Column(name, lambda o, now: sum(len(r(o, now)) for r in readers), type=kind)

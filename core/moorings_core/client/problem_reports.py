@@ -10,7 +10,7 @@ from moorings_core import problems
 from moorings_core.log import RepeatFilter, get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_of
 
 from .events import EventRecorder
 from .resources import NODES
@@ -70,5 +70,4 @@ def node_problems(node: Object) -> list[str]:
 
 
 def _condition(node: Object) -> Object:
-    conditions = (node.get("status") or {}).get("conditions") or ()
-    return next((condition for condition in conditions if condition["type"] == CONDITION), {})
+    return condition_of(node, CONDITION) or {}

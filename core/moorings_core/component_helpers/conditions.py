@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_of
 
 
 def is_true(obj: Object, kind: str) -> bool:
     """Whether an object has a condition with the status True."""
-    for condition in (obj.get("status") or {}).get("conditions") or ():
-        if condition.get("type") == kind:
-            return bool(condition.get("status") == "True")
-    return False
+    condition = condition_of(obj, kind)
+    return condition is not None and condition.get("status") == "True"
 
 
 def is_ready(obj: Object) -> bool:

@@ -8,7 +8,7 @@ from ipaddress import ip_address
 from moorings_core.bounded_cache import memoize
 from moorings_core.limits import MAX_EGRESS_ADDRESSES
 from moorings_core.ports.network import EGRESS_ADDRESSES, EGRESS_LEASE
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotation_of
 
 LEASE_NAMESPACE = "kube-system"
 
@@ -70,7 +70,7 @@ def lease_metadata(prefix: str, address: str, namespace: Object) -> Object:
 
 def leased_address(lease: Object) -> str:
     """Return the address that a Lease is for; "" for any other Lease."""
-    return str((lease["metadata"].get("annotations") or {}).get(EGRESS_LEASE) or "")
+    return annotation_of(lease, EGRESS_LEASE)
 
 
 def holder_of(lease: Object | None) -> str:

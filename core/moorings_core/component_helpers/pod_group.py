@@ -18,8 +18,3 @@ def min_count(group: Object) -> int:
     """Return how many pods of a PodGroup must be placed together; 0 with the policy basic."""
     gang = group["spec"]["schedulingPolicy"].get("gang")
     return int(gang["minCount"]) if gang else 0
-
-
-def condition_of(group: Object, type: str) -> Object | None:
-    """Return a condition of a PodGroup, or None."""
-    return next((each for each in (group.get("status") or {}).get("conditions") or () if each["type"] == type), None)

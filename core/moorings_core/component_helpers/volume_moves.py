@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotation_of
 
 from .volume_backups import is_task_reference
 
@@ -34,9 +34,7 @@ ANY_SECTOR_SIZE = "storage.moorings.dev/allow-sector-size-change"
 """Annotation of a VolumeMove: with `true`, a raw block volume may get another logical sector size"""
 
 
-def annotation(obj: Object, name: str) -> str:
-    """Return an annotation, "" where there is none."""
-    return str((obj["metadata"].get("annotations") or {}).get(name, ""))
+annotation = annotation_of
 
 
 def move_of(obj: Object) -> str:
@@ -57,7 +55,7 @@ def is_mover(pod: Object) -> bool:
 
 def role_of(volume: Object) -> str:
     """Return the role of a volume in a move, or ""."""
-    return annotation(volume, ROLE)
+    return annotation_of(volume, ROLE)
 
 
 def phase_of(move: Object) -> str:
@@ -74,7 +72,7 @@ def is_former(volume: Object) -> bool:
 def is_switched(new: Object, old: Object) -> bool:
     """Whether an update of a held claim gives it the new volume of a move."""
     had, has = old["spec"].get("volumeName"), new["spec"].get("volumeName")
-    return bool(had and has and had != has and annotation(old, HOLD) and annotation(new, MOVED_FROM) == had)
+    return bool(had and has and had != has and annotation_of(old, HOLD) and annotation_of(new, MOVED_FROM) == had)
 
 
 def forgetting(volume: Object) -> Object:
@@ -82,5 +80,5 @@ def forgetting(volume: Object) -> Object:
     metadata = {"annotations": {ROLE: FORGOTTEN, KEEP_UNTIL: None}, "labels": {FORMER_OF: None}}
     return {
         "metadata": {**metadata, "resourceVersion": volume["metadata"]["resourceVersion"]},
-        "spec": {"persistentVolumeReclaimPolicy": annotation(volume, POLICY) or "Retain"},
+        "spec": {"persistentVolumeReclaimPolicy": annotation_of(volume, POLICY) or "Retain"},
     }

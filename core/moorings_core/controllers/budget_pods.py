@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, is_deleting
 
 from . import pods
 from .controller_ref import controller_of
@@ -46,4 +46,4 @@ class BudgetPods:
 
 def is_healthy(pod: Object) -> bool:
     """Whether a pod counts towards a budget's currentHealthy."""
-    return not pods.is_terminating(pod) and pods.is_ready(pod)
+    return not is_deleting(pod) and pods.is_ready(pod)

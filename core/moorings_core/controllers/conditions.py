@@ -5,12 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from moorings_core.component_helpers.conditions import is_true as is_true
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_of
 
-
-def find(obj: Object, kind: str) -> Object | None:
-    """Return the condition of that type from an object's status, or None."""
-    return pick(obj.get("status", {}).get("conditions") or (), kind)
+find = condition_of
 
 
 def pick(conditions: Sequence[Object], kind: str) -> Object | None:

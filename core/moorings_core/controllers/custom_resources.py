@@ -14,8 +14,7 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Object, Resource
-from moorings_core.scheme.custom_resources import crd_strategy
+from moorings_core.ports.objects import Object, Resource, condition_status
 from moorings_core.supervise import supervise
 
 from .framework import Cache, ControllerLoop, Watch
@@ -57,7 +56,7 @@ class CustomResourceWatcher:
         changed = new or old
         assert changed is not None
         name = changed["metadata"]["name"]
-        wanted = watched_version(new) if new is not None and crd_strategy.condition(new, "Established") == "True" else None
+        wanted = watched_version(new) if new is not None and condition_status(new, "Established") == "True" else None
         running = self._running.get(name)
         if running is not None and running[0] != wanted:
             running[1].cancel()

@@ -8,7 +8,7 @@ from itertools import chain
 
 from moorings_core.backoff import Backoff
 from moorings_core.client.resources import NODES
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, is_deleting
 
 from . import daemonset_pods, deployment_rolling, pods, timestamps
 from .framework import View
@@ -82,8 +82,8 @@ class DaemonNode:
     def __init__(self, owner: Object, digest: str, place: tuple[bool, bool] | None, found: Sequence[Object], now: datetime) -> None:
         self._owner, self._digest, self._place, self._now = owner, digest, place, now
         self._min_ready, self._surges = owner["spec"].get("minReadySeconds", 0), bool(max_surge(owner, 1))
-        self._pods = [pod for pod in found if not (pods.is_finished(pod) and pods.is_terminating(pod))]
-        self.alive = [pod for pod in self._pods if not pods.is_terminating(pod)]
+        self._pods = [pod for pod in found if not (pods.is_finished(pod) and is_deleting(pod))]
+        self.alive = [pod for pod in self._pods if not is_deleting(pod)]
         self.doomed: list[Object] = []
         self.ended: list[Object] = []
         """Finished pods to delete"""

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import datetime
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_of
 
 from . import conditions, deployment_revisions, deployment_rolling, timestamps
 from .deployment_rolling import ReplicaSets
@@ -46,7 +46,7 @@ def note_new(deployment: Object, sets: ReplicaSets, now: datetime) -> Object:
     ):
         return status
     name, fresh = sets.new.obj["metadata"]["name"], not sets.new.obj.get("status", {}).get("observedGeneration")
-    updated, current = status.get("conditions") or (), conditions.find(deployment, "Progressing")
+    updated, current = status.get("conditions") or (), condition_of(deployment, "Progressing")
     if current is not None and current.get("message", "").endswith(f' new replica set "{name}"'):
         return status
     words = ("NewReplicaSetCreated", "Created") if fresh else ("FoundNewReplicaSet", "Found")
@@ -157,7 +157,7 @@ def _timed_out(deployment: Object, current: Object, now: datetime) -> bool:
 
 def _failure(sets: ReplicaSets) -> Object | None:
     for each in ([sets.new] if sets.new else []) + sets.all():
-        condition = conditions.find(each.obj, "ReplicaFailure")
+        condition = condition_of(each.obj, "ReplicaFailure")
         if condition is not None:
             return {**condition, "lastUpdateTime": condition.get("lastTransitionTime")}
     return None

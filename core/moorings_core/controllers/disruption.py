@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 
 from moorings_core.client.resources import POD_DISRUPTION_BUDGETS, PODS
-from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.ports.objects import Key, Object, Resource, condition_of, is_deleting, key_of
 from moorings_core.scheme.kinds import Scheme
 from moorings_core.scheme.selectors import LabelSelector, from_label_selector
 
@@ -122,7 +122,7 @@ def _scaled(value: int | str, total: int) -> int:
 def _disrupted(budget: Object, found: Mapping[str, Object], now: datetime) -> tuple[dict[str, str], float | None]:
     """Return the pods being evicted (disruptedPods), and the seconds until the next entry expires."""
     noted = (budget.get("status") or {}).get("disruptedPods") or {}
-    names = (name for name in noted if name in found and not pods.is_terminating(found[name]))
+    names = (name for name in noted if name in found and not is_deleting(found[name]))
     left = {name: DELETION_SECONDS - timestamps.since(noted[name], now) for name in names}
     going = {name: noted[name] for name in sorted(left) if left[name] > 0}
     return going, min((left[name] for name in going), default=None)
@@ -228,7 +228,7 @@ class StaleDisruptions:
 
 
 def _condemnation(pod: Object) -> Object | None:
-    condition = conditions.find(pod, "DisruptionTarget")
+    condition = condition_of(pod, "DisruptionTarget")
     if condition is None or condition.get("status") != "True" or condition.get("reason") == "TerminationByKubelet":
         return None
     return condition if pods.is_active(pod) else None

@@ -13,7 +13,7 @@ from sortedcontainers import SortedDict
 from moorings_core.client.resources import ENDPOINTS, NODES, PODS, SERVICES
 from moorings_core.ports.client import Create, Update
 from moorings_core.ports.errors import AlreadyExists, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, is_deleting
 
 from . import endpoints_model as model
 from . import pods, writes
@@ -88,7 +88,7 @@ class _Addresses:
     def _entry(self, pod: Object) -> Entry | None:
         service, unready_too = self._service, model.publishes_unready(self._service)
         ip, ports = model.address_of(pod, (service["spec"].get("ipFamilies") or ["IPv4"])[0]), model.ports_of(service, pod)
-        if not ip or (not ports and service["spec"].get("ports")) or (pods.is_terminating(pod) and not unready_too):
+        if not ip or (not ports and service["spec"].get("ports")) or (is_deleting(pod) and not unready_too):
             return None
         return ports, unready_too or pods.is_ready(pod), _address(service, pod, ip)
 

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from moorings_core.client.resources import SERVICES
 from moorings_core.component_helpers.sidecars import sidecars
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, is_deleting, key_of
 
 from . import pods, selected_pods
 from .controller_ref import selector_of
@@ -124,7 +124,7 @@ def services_of(view: View, old: Object | None, new: Object | None) -> Iterable[
 def _facts(pod: Object) -> tuple[object, ...]:
     metadata, spec = pod["metadata"], pod["spec"]
     where = (spec.get("nodeName"), spec.get("hostname"), spec.get("subdomain"), addresses(pod))
-    state = (pods.is_ready(pod), pods.is_terminating(pod), pods.is_finished(pod))
+    state = (pods.is_ready(pod), is_deleting(pod), pods.is_finished(pod))
     return (metadata.get("uid"), metadata.get("labels"), where, state)
 
 

@@ -6,7 +6,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
 from moorings_core.client.resources import ENDPOINT_SLICES
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, is_deleting, key_of
 
 from . import endpoints_model as model
 from . import pods, topology_hints
@@ -46,7 +46,7 @@ class SliceLedger:
         """Take in what has changed."""
         log = view.summary(ENDPOINT_SLICES, "service", "/".join(key_of(self._service)), ChangeLog)
         for old, new in self._slices.changes(log, view, SLICE_WEIGHT):
-            self._slice_changed(*(each if each and not pods.is_terminating(each) else None for each in (old, new)))
+            self._slice_changed(*(each if each and not is_deleting(each) else None for each in (old, new)))
         for key, pod, zone in self._pods.changes(view):
             self._pod_changed(key, [] if pod is None else list(self._endpoints(pod, zone)))
 
@@ -135,7 +135,7 @@ def _uids(stored: Object) -> Iterable[str]:
 
 
 def _endpoint(service: Object, pod: Object, address: str, zone: str) -> Object:
-    serving, terminating = pods.is_ready(pod), pods.is_terminating(pod)
+    serving, terminating = pods.is_ready(pod), is_deleting(pod)
     ready = model.publishes_unready(service) or (serving and not terminating)
     endpoint: Object = {
         "addresses": [address],

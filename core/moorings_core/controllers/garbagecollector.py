@@ -13,7 +13,7 @@ from itertools import islice
 from moorings_core.client.informer import IndexFunction
 from moorings_core.ports.client import Delete, Patch, Propagation
 from moorings_core.ports.errors import Conflict, Invalid, NotFound
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, finalizers_of
 
 from . import writes
 from .framework import Intent, LiveRead, PendingEvent, Result, View, Watch, WorkKey
@@ -204,7 +204,7 @@ def _facts(obj: Object) -> tuple[object, ...]:
 
 
 def _is_foreground(obj: Object) -> bool:
-    return bool(obj["metadata"].get("deletionTimestamp")) and FOREGROUND in (obj["metadata"].get("finalizers") or ())
+    return bool(obj["metadata"].get("deletionTimestamp")) and FOREGROUND in finalizers_of(obj)
 
 
 def _blocks(dependent: Object, owner: Object) -> bool:

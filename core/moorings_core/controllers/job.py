@@ -13,7 +13,7 @@ from itertools import islice, takewhile
 from moorings_core.client.resources import JOBS, PODS
 from moorings_core.ports.client import Create, Delete
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_of
 
 from . import conditions, job_policies, pods, timestamps, writes
 from .controller_ref import ControllerRefManager, by_controller, dependents_key, own_key, selector_of
@@ -259,7 +259,7 @@ class _Step:
                 self.status[name] = number
             else:
                 self.status.pop(name, None)
-        noted = target is not None and conditions.find(self.job, target["type"]) is not None
+        noted = target is not None and condition_of(self.job, target["type"]) is not None
         if target is not None and noted and not deleted and self.count.is_settled(self.job):
             self._finish(target)
         self.intents.extend(writes.status(JOBS, self.job, self.status))
@@ -281,7 +281,7 @@ class _Step:
 def finish_of(job: Object) -> Object | None:
     """Return the condition Complete or Failed of a finished Job, or None."""
     for kind in ("Complete", "Failed"):
-        condition = conditions.find(job, kind)
+        condition = condition_of(job, kind)
         if condition is not None and condition["status"] == "True":
             return condition
     return None

@@ -9,10 +9,10 @@ from typing import Any
 
 from sortedcontainers import SortedList
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_of, finalizers_of, is_deleting
 from moorings_core.scheme.selectors import LabelSelector
 
-from . import conditions, job_policies, pods
+from . import job_policies, pods
 from .intervals import Intervals
 from .job_backoff import HeldPods, IndexTimers
 
@@ -88,7 +88,7 @@ class JobPodCounts:
         """Whether a pod will not succeed: Failed, or terminating (unless podReplacementPolicy is Failed)."""
         if pods.phase(pod) == "Failed":
             return self.has_valid_index(pod)
-        out = pods.is_terminating(pod) and pods.phase(pod) != "Succeeded" and not self._replace_failed_only
+        out = is_deleting(pod) and pods.phase(pod) != "Succeeded" and not self._replace_failed_only
         return out and self.has_valid_index(pod)
 
     def has_valid_index(self, pod: Object) -> bool:
@@ -141,7 +141,7 @@ class JobPodCounts:
     def _mark(self, index: int) -> None:
         found = self.of_index.get(index, {}).values()
         active = sum(map(pods.is_active, found))
-        waits = index in self.timers or (self._replace_failed_only and any(map(pods.is_terminating, found)))
+        waits = index in self.timers or (self._replace_failed_only and any(map(is_deleting, found)))
         lost = index in self.last_failed and job_policies.has_failed_for_good(self._job, self.last_failed[index])
         marks = ((self.active_indexes, active), (self.doubled, active > 1), (self.occupied, active or waits), (self.given_up, lost))
         for indexes, holds in marks:
@@ -151,7 +151,7 @@ class JobPodCounts:
 
 def is_tracked(pod: Object) -> bool:
     """Whether the pod waits to be counted."""
-    return TRACKING in (pod["metadata"].get("finalizers") or ())
+    return TRACKING in finalizers_of(pod)
 
 
 def index_of(pod: Object) -> int | None:
@@ -170,7 +170,7 @@ def finish_time(pod: Object) -> str:
     ]
     if ends and all(ends):
         return str(max(ends))
-    ready = conditions.find(pod, "Ready") or {}
+    ready = condition_of(pod, "Ready") or {}
     if ready.get("status") == "False" and ready.get("lastTransitionTime"):
         return str(ready["lastTransitionTime"])
     return str(pod["metadata"].get("deletionTimestamp") or pod["metadata"].get("creationTimestamp") or "")

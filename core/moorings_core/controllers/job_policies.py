@@ -8,9 +8,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_of
 
-from . import conditions
 from .intervals import Intervals
 
 FAILURES = "batch.kubernetes.io/job-index-failure-count"
@@ -89,7 +88,7 @@ def _exited(wanted: Object | None, pod: Object) -> tuple[str, int] | None:
 
 def _has_condition(patterns: Sequence[Object], pod: Object) -> str:
     for pattern in patterns:
-        found = conditions.find(pod, pattern["type"])
+        found = condition_of(pod, pattern["type"])
         if found is not None and found["status"] == pattern.get("status", "True"):
             return str(pattern["type"])
     return ""

@@ -12,7 +12,7 @@ from datetime import datetime
 from itertools import chain, islice
 
 from moorings_core.client.resources import PODS
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, is_deleting
 
 from . import job_policies, pods, writes
 from .framework import Intent
@@ -94,10 +94,10 @@ class JobPods:
         """Return step (2): take the finalizer off pods whose end is stored, and off those that need not be counted."""
         noted = {uid for uids in self._noted.values() for uid in uids}
         tracked = self.counts.tracked
-        looked_at = tracked.values() if pods.is_terminating(job) else self._stopped(target)
+        looked_at = tracked.values() if is_deleting(job) else self._stopped(target)
         over = [tracked[uid] for uid in sorted(noted) if uid in tracked]
         over += islice((p for p in looked_at if p["metadata"]["uid"] not in noted and self._is_free(p, job, target)), MAX_UNCOUNTED)
-        free = [pod for pod in over if target is not None or pods.is_terminating(job) or not self._is_remembered(pod)]
+        free = [pod for pod in over if target is not None or is_deleting(job) or not self._is_remembered(pod)]
         return [writes.without_finalizer(PODS, pod, TRACKING) for pod in free]
 
     def is_settled(self, job: Object) -> bool:
@@ -112,13 +112,13 @@ class JobPods:
         if pods.phase(pod) == "Failed" and not self._is_counted(pod):
             return True
         if target is not None and target["type"] == "SuccessCriteriaMet":
-            return pods.is_terminating(pod) and pods.phase(pod) != "Failed"
+            return is_deleting(pod) and pods.phase(pod) != "Failed"
         return bool(job["metadata"].get("deletionTimestamp")) and not pods.is_finished(pod) and not self.counts.is_failed(pod)
 
     def _fails(self, target: Object | None) -> Callable[[Object], bool]:
         """When the Job fails, whatever it stops has failed too; when it succeeds, what it stops has not."""
         if target is not None and target["type"] == "FailureTarget":
-            return lambda pod: self._is_counted(pod) or (pods.is_terminating(pod) and not self._is_succeeded(pod))
+            return lambda pod: self._is_counted(pod) or (is_deleting(pod) and not self._is_succeeded(pod))
         if target is not None:
             return lambda pod: pods.phase(pod) == "Failed" and self._is_counted(pod)
         return self._is_counted
@@ -136,7 +136,7 @@ class JobPods:
     def _stopped(self, target: Object | None) -> Iterable[Object]:
         """Return the tracked pods that have ended; once the Job's end is known, also those that are held or being stopped."""
         if target is None:
-            return [*self._ended, *self._held()] if pods.is_terminating(self._job) else self._ended
+            return [*self._ended, *self._held()] if is_deleting(self._job) else self._ended
         stopping = (pod for pod in self.counts.pods["terminating"].values() if is_tracked(pod) and not self.counts.is_failed(pod))
         return [*self._ended, *self._held(), *stopping]
 

@@ -14,7 +14,7 @@ from moorings_core.client.resources import CONFIG_MAPS, PODS, SECRETS, SERVICE_A
 from moorings_core.component_helpers.pod_references import secrets
 from moorings_core.ports.client import Delete, Patch
 from moorings_core.ports.errors import Conflict, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of
 
 from . import timestamps
 from .framework import Intent, Result, View, Watch, WorkKey
@@ -55,7 +55,7 @@ class LegacyTokenCleaner:
 
 def _is_unused(secret: Object, last: datetime) -> bool:
     """Whether a Secret is older than that and its token was not used since; a day that can't be read says nothing of either."""
-    created, used = timestamps.parse(secret["metadata"].get("creationTimestamp")), _labels(secret).get(LAST_USED)
+    created, used = timestamps.parse(secret["metadata"].get("creationTimestamp")), labels_of(secret).get(LAST_USED)
     if secret["metadata"].get("deletionTimestamp") or created is None or created >= last:
         return False
     return used is None or (_day(used) is not None and used < last.strftime(DAY))
@@ -76,7 +76,7 @@ def _mounted(view: View, namespace: str) -> set[str]:
 
 def _ended(secret: Object, now: datetime, last: datetime) -> list[Intent]:
     """Return what makes a token invalid, or deletes it where it has been so for long enough."""
-    metadata, since = secret["metadata"], _labels(secret).get(INVALID_SINCE, "")
+    metadata, since = secret["metadata"], labels_of(secret).get(INVALID_SINCE, "")
     place = (SECRETS, metadata["namespace"], metadata["name"])
     if _day(since) is None:
         patch = {"metadata": {"uid": metadata["uid"], "labels": {INVALID_SINCE: now.strftime(DAY)}}}
@@ -84,10 +84,6 @@ def _ended(secret: Object, now: datetime, last: datetime) -> list[Intent]:
     if since >= last.strftime(DAY):
         return []
     return [Intent(Delete(*place, version=metadata["resourceVersion"]), ignored_errors=(Conflict, NotFound))]
-
-
-def _labels(secret: Object) -> dict[str, str]:
-    return secret["metadata"].get("labels") or {}
 
 
 def _day(text: object) -> datetime | None:

@@ -16,9 +16,9 @@ from moorings_core.client.resources import NODES
 from moorings_core.ports.client import Patch
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, is_deleting
 
-from . import pods, timestamps
+from . import timestamps
 from .framework import Intent, PendingEvent, Result, View, Watch, WorkKey
 from .framework.ledgers import ChangeLog, Follower, Ledgers
 from .intervals import Intervals
@@ -69,7 +69,7 @@ class NodeIpamController:
 class _NodeRanges(ChangeLog):
     @staticmethod
     def facts(obj: Object) -> object:
-        return obj["metadata"].get("uid"), _cidrs(obj), pods.is_terminating(obj)
+        return obj["metadata"].get("uid"), _cidrs(obj), is_deleting(obj)
 
 
 class _Allocations:
@@ -91,7 +91,7 @@ class _Allocations:
             if old is not None:
                 self._count(old, self._release, is_waiting=False)
             if new is not None:
-                self._count(new, self._take, is_waiting=not _cidrs(new) and not pods.is_terminating(new))
+                self._count(new, self._take, is_waiting=not _cidrs(new) and not is_deleting(new))
 
     def _count(self, node: Object, change: Callable[[Range], None], *, is_waiting: bool) -> None:
         for cidr in _cidrs(node):

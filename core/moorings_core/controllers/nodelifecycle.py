@@ -17,7 +17,7 @@ from moorings_core.client.resources import LEASES, NODES, PODS
 from moorings_core.ports.client import Update
 from moorings_core.ports.cluster import Timing
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_of
 from moorings_core.ports.simulation import is_simulated
 
 from . import conditions, pods, timestamps, writes
@@ -104,7 +104,7 @@ class NodeLifecycleController:
         """Return the seconds since the last heartbeat that was seen."""
         name = node["metadata"]["name"]
         lease = view.get(LEASES, name, LEASE_NAMESPACE)
-        beat = (conditions.find(node, "Ready") or {}).get("lastHeartbeatTime")
+        beat = (condition_of(node, "Ready") or {}).get("lastHeartbeatTime")
         sign = (node["metadata"].get("uid"), (lease or {}).get("spec", {}).get("renewTime"), beat)
         return self._heartbeats(node).observe(name, sign, now, zone=_zone(node), ready=_ready(node) == "True")
 
@@ -186,7 +186,7 @@ def by_node(pod: Object) -> Iterable[str]:
 
 
 def _ready(node: Object) -> str:
-    return str((conditions.find(node, "Ready") or {}).get("status", "Unknown"))
+    return str((condition_of(node, "Ready") or {}).get("status", "Unknown"))
 
 
 def _zone(node: Object) -> str:

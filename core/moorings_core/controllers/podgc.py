@@ -15,7 +15,7 @@ from sortedcontainers import SortedDict
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.ports.cluster import Timing
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, is_deleting, key_of
 
 from . import conditions, pods, timestamps, writes
 from .framework import Intent, LiveRead, Result, View, Watch, WorkKey
@@ -57,7 +57,7 @@ class PodGarbageCollector:
         self._missing.pop(name, None)
         if node is None or not _is_out_of_service(node):
             return Result()
-        return _collect(filter(pods.is_terminating, view.values(PODS, "node", name)), "node out-of-service", now)
+        return _collect(filter(is_deleting, view.values(PODS, "node", name)), "node out-of-service", now)
 
     def _of_missing_node(self, name: str, view: View, now: datetime) -> Result:
         """Its pods are collected once it has been absent for a while, and a live read confirms that."""

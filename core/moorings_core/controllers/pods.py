@@ -8,9 +8,9 @@ from collections.abc import Callable, Sequence
 from datetime import datetime
 
 from moorings_core.component_helpers.conditions import is_ready as is_ready
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_of, is_deleting
 
-from . import conditions, timestamps
+from . import timestamps
 from .controller_ref import reference_to
 
 DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
@@ -33,19 +33,17 @@ def is_finished(pod: Object) -> bool:
     return "status" in pod and pod["status"].get("phase") in ("Succeeded", "Failed")
 
 
-def is_terminating(pod: Object) -> bool:
-    """Whether its deletion has begun."""
-    return bool(pod["metadata"].get("deletionTimestamp"))
+is_terminating = is_deleting
 
 
 def is_active(pod: Object) -> bool:
     """Whether it counts as a replica."""
-    return not is_finished(pod) and not is_terminating(pod)
+    return not is_finished(pod) and not is_deleting(pod)
 
 
 def is_available(pod: Object, min_ready: int, now: datetime) -> bool:
     """Whether it has been ready for min_ready seconds."""
-    condition = conditions.find(pod, "Ready")
+    condition = condition_of(pod, "Ready")
     if condition is None or condition.get("status") != "True":
         return False
     return min_ready == 0 or timestamps.since(condition.get("lastTransitionTime"), now) >= min_ready
@@ -56,7 +54,7 @@ def until_available(pods: Sequence[Object], min_ready: int, now: datetime) -> fl
     if not min_ready:
         return None
     waits = [
-        min_ready - timestamps.since((conditions.find(pod, "Ready") or {}).get("lastTransitionTime"), now)
+        min_ready - timestamps.since((condition_of(pod, "Ready") or {}).get("lastTransitionTime"), now)
         for pod in pods
         if is_ready(pod) and not is_available(pod, min_ready, now)
     ]
@@ -92,7 +90,7 @@ def in_deletion_order(pods: Sequence[Object], crowd: Callable[[str], int], now: 
     """
 
     def cost(pod: Object) -> tuple[object, ...]:
-        condition, node = conditions.find(pod, "Ready") or {}, node_of(pod)
+        condition, node = condition_of(pod, "Ready") or {}, node_of(pod)
         age = _magnitude(timestamps.since(condition.get("lastTransitionTime"), now)) if condition.get("status") == "True" else 0
         restarts = max((c.get("restartCount", 0) for c in pod.get("status", {}).get("containerStatuses") or ()), default=0)
         young = _magnitude(timestamps.since(pod["metadata"].get("creationTimestamp"), now))

@@ -10,10 +10,10 @@ from typing import Any
 
 from sortedcontainers import SortedList
 
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, condition_of, is_deleting, key_of
 from moorings_core.scheme.selectors import LabelSelector
 
-from . import conditions, pods, timestamps
+from . import pods, timestamps
 
 
 class ReplicaCounts:
@@ -55,12 +55,12 @@ class ReplicaCounts:
             return False
         if pods.is_finished(pod):
             return True
-        if pods.is_terminating(pod):
+        if is_deleting(pod):
             self.terminating += step
             return True
         self.active += step
         self.fully_labeled += step * full
-        if (ready := conditions.find(pod, "Ready")) is not None and ready.get("status") == "True":
+        if (ready := condition_of(pod, "Ready")) is not None and ready.get("status") == "True":
             self._count_ready(ready, step)
         return True
 

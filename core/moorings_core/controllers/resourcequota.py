@@ -18,9 +18,9 @@ from moorings_core.component_helpers.quota_evaluators import volume_attributes_c
 from moorings_core.component_helpers.resource_lists import ZERO, ResourceList, add_resources, format_resources, parse_resources
 from moorings_core.ports.client import ObjectList
 from moorings_core.ports.errors import ApiError, MethodNotAllowed, NotFound
-from moorings_core.ports.objects import Object, Resource, key_of
+from moorings_core.ports.objects import Object, Resource, is_deleting, key_of
 
-from . import pods, writes
+from . import writes
 from .framework import Answer, LiveRead, Result, View, Watch, WorkKey
 from .resourcequota_books import PATIENCE, Account, Books, cached_usages, scopes_in_namespace, used_of
 from .resourcequota_listing import Listing
@@ -194,7 +194,7 @@ def _interested(view: View, resource: Resource, obj: Object) -> Iterable[WorkKey
 def _takes_less(resource: Resource, old: Object, new: Object) -> bool:
     """Whether an object may have given something back by changing."""
     if resource == PODS:
-        return pod_facts(old) != pod_facts(new) or pods.is_terminating(old) != pods.is_terminating(new)
+        return pod_facts(old) != pod_facts(new) or is_deleting(old) != is_deleting(new)
     if resource == PERSISTENT_VOLUME_CLAIMS and volume_attributes_classes(old) != volume_attributes_classes(new):
         return True  # it leaves the scope of a quota
     kind = (resource.group, resource.plural)

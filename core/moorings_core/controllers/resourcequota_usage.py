@@ -8,7 +8,7 @@ from weakref import WeakSet
 
 from moorings_core.component_helpers import quota_evaluators
 from moorings_core.component_helpers.resource_lists import ZERO, ResourceList, add_resources
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, is_deleting
 
 from . import pods
 from .framework.ledgers import ChangeSummary
@@ -82,7 +82,7 @@ class Usage(ChangeSummary):
             del self.objects[key]
             return
         self.objects[key] = obj
-        if self._kind == POD_KIND and pods.is_terminating(obj):
+        if self._kind == POD_KIND and is_deleting(obj):
             self.terminating[key] = obj
 
     def _count(self, key: Key, obj: Object | None) -> None:

@@ -6,8 +6,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS
-from moorings_core.ports.objects import Object, Resource
-from moorings_core.scheme.custom_resources import crd_strategy
+from moorings_core.ports.objects import Object, Resource, condition_status
 from moorings_core.scheme.kinds import Scheme
 
 from .custom_resources import watched_version
@@ -39,7 +38,7 @@ def scale_targets(scheme: Scheme, view: View, group: str, kind: str) -> list[Sca
 
 def _custom(crd: Object, group: str, kind: str) -> Iterator[ScaleTarget]:
     spec = crd["spec"]
-    if spec["group"] != group or crd_strategy.condition(crd, "Established") != "True":
+    if spec["group"] != group or condition_status(crd, "Established") != "True":
         return
     names = crd["status"]["acceptedNames"]
     for version in spec["versions"] if names["kind"] == kind else ():

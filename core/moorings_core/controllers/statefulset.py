@@ -13,7 +13,7 @@ from itertools import chain, groupby, islice
 from moorings_core.client.resources import CONTROLLER_REVISIONS, PERSISTENT_VOLUME_CLAIMS, PODS, STATEFUL_SETS
 from moorings_core.ports.client import Create, Patch
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, is_deleting
 
 from . import controller_history, deployment_rolling, pods, writes
 from .controller_ref import ControllerRefManager, by_controller, own_key
@@ -124,7 +124,7 @@ class _Step:
             self._create(number)
             return True
         if pods.is_finished(pod):
-            if not pods.is_terminating(pod):
+            if not is_deleting(pod):
                 self._delete(pod)
             return True
         if pods.phase(pod) == "Pending":
@@ -140,7 +140,7 @@ class _Step:
         """Take the highest pod away; an unavailable one only if no pod before it is unavailable."""
         last = next(self.tally.members("condemned", reverse=True))
         pod = self.pods[last]
-        if not pods.is_terminating(pod) and (self._is_available(pod) or last == next(self.tally.members("unavailable condemned"), last)):
+        if not is_deleting(pod) and (self._is_available(pod) or last == next(self.tally.members("unavailable condemned"), last)):
             self._delete(pod)
 
     def _roll(self) -> None:
@@ -188,7 +188,7 @@ class _Step:
         return done, PendingEvent(self.owner, "Warning", f"Failed{reason}", f"{what} failed error: {{error}}")
 
     def _is_available(self, pod: Object) -> bool:
-        return not pods.is_terminating(pod) and pods.is_available(pod, self.min_ready, self.now)
+        return not is_deleting(pod) and pods.is_available(pod, self.min_ready, self.now)
 
     def forget(self) -> list[Intent]:
         """Delete revisions that are of no use any more."""

@@ -8,7 +8,7 @@ from datetime import datetime
 from itertools import chain, takewhile
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, is_deleting
 
 from . import pods
 from .framework import View
@@ -90,7 +90,7 @@ class StatefulReplicas:
         return [member for number in numbers for member in self._between(number, number + 1)]
 
     def _tags(self, number: int, pod: Object, claims: StatefulSetClaims, available: bool) -> Iterator[Hashable]:
-        staying = not pods.is_terminating(pod)
+        staying = not is_deleting(pod)
         role = "replica" if number in self.numbers else "condemned"
         tags = {
             "pod": True,

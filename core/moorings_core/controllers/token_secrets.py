@@ -14,7 +14,7 @@ from moorings_core.client.resources import SECRETS, SERVICE_ACCOUNTS
 from moorings_core.pki.jwt_keys import legacy_claims
 from moorings_core.ports.client import Delete, Update
 from moorings_core.ports.errors import Conflict, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotation_of
 
 from .framework import Intent, LiveRead, Result, View, Watch, WorkKey
 
@@ -39,7 +39,7 @@ class TokensController:
         """Fill a Secret, or take it away where its account is gone, or its name out of an account where it is gone itself."""
         namespace, name, account_name = key
         secret, account = view.get(SECRETS, name, namespace), view.get(SERVICE_ACCOUNTS, account_name, namespace)
-        if secret is None or secret.get("type") != TYPE or _annotation(secret, NAME) != account_name:
+        if secret is None or secret.get("type") != TYPE or annotation_of(secret, NAME) != account_name:
             return Result(_unreferenced(account, name))
         if account is None or not _is_its(secret, account):
             question = LiveRead(SERVICE_ACCOUNTS, namespace, account_name)  # the cache may not have a newly created account yet
@@ -82,11 +82,7 @@ def _unreferenced(account: Object | None, name: str) -> list[Intent]:
 
 
 def _is_its(secret: Object, account: Object) -> bool:
-    return _annotation(secret, UID) in ("", account["metadata"]["uid"])
-
-
-def _annotation(secret: Object, name: str) -> str:
-    return str((secret["metadata"].get("annotations") or {}).get(name, ""))
+    return annotation_of(secret, UID) in ("", account["metadata"]["uid"])
 
 
 def _encoded(text: str) -> str:
@@ -95,7 +91,7 @@ def _encoded(text: str) -> str:
 
 def _secret(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     for secret in (old, new):
-        if secret is not None and secret.get("type") == TYPE and (account := _annotation(secret, NAME)):
+        if secret is not None and secret.get("type") == TYPE and (account := annotation_of(secret, NAME)):
             yield secret["metadata"]["namespace"], secret["metadata"]["name"], account
 
 
@@ -106,5 +102,5 @@ def _of_account(view: View, old: Object | None, new: Object | None) -> Iterable[
     account = new if new is not None else old
     assert account is not None
     for secret in view.within(SECRETS, account["metadata"]["namespace"]):
-        if secret.get("type") == TYPE and _annotation(secret, NAME) == account["metadata"]["name"]:
+        if secret.get("type") == TYPE and annotation_of(secret, NAME) == account["metadata"]["name"]:
             yield secret["metadata"]["namespace"], secret["metadata"]["name"], account["metadata"]["name"]

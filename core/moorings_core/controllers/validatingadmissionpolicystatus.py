@@ -16,9 +16,8 @@ from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS, VALIDATI
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_status
 from moorings_core.scheme.custom_kinds import kinds_of
-from moorings_core.scheme.custom_resources import crd_strategy
 from moorings_core.scheme.field_errors import FieldError
 from moorings_core.scheme.kinds import Kind, Scheme
 from moorings_core.scheme.schema import Schema
@@ -128,7 +127,7 @@ def _is_unseen(policy: Object) -> bool:
 
 
 def _is_served(crd: Object) -> bool:
-    return crd_strategy.condition(crd, "Established") == "True"
+    return condition_status(crd, "Established") == "True"
 
 
 def _made(crd: Object) -> list[Kind]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from .objects import Object
+from .objects import Object, annotation_of
 from .simulation import REAL_NODES
 
 SITE = "moorings.dev/site"
@@ -27,7 +27,7 @@ PING_SECONDS = 10.0
 
 def nat_address(node: Object) -> str:
     """Return the public address of a node behind NAT, "" for any other."""
-    return str((node["metadata"].get("annotations") or {}).get(BEHIND_NAT) or "")
+    return annotation_of(node, BEHIND_NAT)
 
 
 def has_site_label(node: Object) -> bool:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, is_deleting, key_of
 
 from .default_preemption.preemption import PreemptionEvaluator
 from .placement.equivalence_class import equivalence_class
@@ -17,7 +17,6 @@ from .scheduler_cache import SchedulerCache, assigned_pod, unassigned_pod
 from .state.cluster_events import (
     assigned_pod_changed,
     assigned_pod_gives_way,
-    is_terminating,
     namespace_labels_changed,
     node_images_changed,
     node_scheduling_properties_changed,
@@ -98,7 +97,7 @@ class EventHandlers:
 
     def _is_responsible_for(self, pod: Object) -> bool:
         spec = pod["spec"]
-        return spec.get("schedulerName", DEFAULT_SCHEDULER) in self._names and not is_terminating(pod) and not spec.get("schedulingGates")
+        return spec.get("schedulerName", DEFAULT_SCHEDULER) in self._names and not is_deleting(pod) and not spec.get("schedulingGates")
 
     def _pod_gone(self, key: Key) -> None:
         """Requeue pods if it counted on a node; the deletion of one that waited in the queue makes no room."""
@@ -133,7 +132,7 @@ class EventHandlers:
             self._requeuer.delete(key)
             self._nominations.drop(key)
             old = None
-        if is_terminating(new):
+        if is_deleting(new):
             self._preemption.forget_victim(key)
         if not self._cache.finish_binding(key, new):
             self._cache.nodes.add_pod(assigned_pod(key, new))

@@ -6,14 +6,14 @@ Source: AssumePod and ForgetPod of kube-scheduler's pkg/scheduler/backend/cache.
 from __future__ import annotations
 
 from moorings_core.client.large_objects import is_large
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, labels_of
 
 from .framework import States
 from .placement.equivalence_class import EquivalenceClass
 from .placement.topology_spread import HOSTNAME, ZONE
 from .state.affinity_terms import LabelsOf, affinity_terms
 from .state.node_info import NodeInfoTable
-from .state.pod_info import PodInfo, pod_labels
+from .state.pod_info import PodInfo
 from .state.pod_resources import allocated_resources, pod_resources
 from .volumes.volume_binding import claim_names
 from .volumes.waiting_for_claims import PodsWaitingForBinding
@@ -88,8 +88,8 @@ class SchedulerCache:
         source = self._assumed.pop(key)[1]
         if source is None or {**source["spec"], "nodeName": spec["nodeName"]} != spec or "deletionTimestamp" in pod["metadata"]:
             return False
-        if pod_labels(source) != pod_labels(pod):
-            self.nodes.relabel_pod(key, pod_labels(pod))
+        if labels_of(source) != labels_of(pod):
+            self.nodes.relabel_pod(key, labels_of(pod))
         return not allocated_resources(pod)
 
     def forget_pod(self, key: Key) -> PodInfo | None:
@@ -104,9 +104,9 @@ def assigned_pod(key: Key, pod: Object) -> PodInfo:
     """Return what counts of a pod on the node of its spec."""
     spec, terminating = pod["spec"], "deletionTimestamp" in pod["metadata"]
     priority, claims = spec.get("priority") or 0, claim_names(pod)
-    return PodInfo(key, spec["nodeName"], pod_resources(pod), pod_labels(pod), terminating, priority, claims, terms=affinity_terms(pod))
+    return PodInfo(key, spec["nodeName"], pod_resources(pod), labels_of(pod), terminating, priority, claims, terms=affinity_terms(pod))
 
 
 def unassigned_pod(key: Key, pod: Object, pods: EquivalenceClass, node: str, *, nominated: bool = False) -> PodInfo:
     """Return what counts of a pod of a class on the node where it is assumed or nominated."""
-    return PodInfo(key, node, pods.resources, pod_labels(pod), False, pods.priority, claim_names(pod), nominated, pods.terms)
+    return PodInfo(key, node, pods.resources, labels_of(pod), False, pods.priority, claim_names(pod), nominated, pods.terms)

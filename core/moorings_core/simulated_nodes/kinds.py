@@ -6,8 +6,7 @@ from collections.abc import Iterable, Iterator
 from functools import cache
 from typing import NamedTuple
 
-from moorings_core.ports.objects import Object, Resource
-from moorings_core.scheme.custom_resources.crd_strategy import condition
+from moorings_core.ports.objects import Object, Resource, condition_status
 from moorings_core.scheme.kinds import built_in
 from moorings_core.suggestions import nearest
 
@@ -72,7 +71,7 @@ class Kinds:
 
 
 def _versions(crd: Object | None) -> Iterator[tuple[str, _Served]]:
-    if crd is None or condition(crd, "Established") != "True":
+    if crd is None or condition_status(crd, "Established") != "True":
         return
     spec, names = crd["spec"], crd["status"]["acceptedNames"]
     for version in (each for each in spec["versions"] if each.get("served")):

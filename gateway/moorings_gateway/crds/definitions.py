@@ -12,7 +12,7 @@ from typing import Any
 
 import orjson
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotation_of
 from moorings_gateway.resources import GROUP
 
 FACTS = Path(__file__).with_name("facts.json")
@@ -27,7 +27,7 @@ def definitions(channel: str = "standard") -> list[Object]:
 
 def channel_of(definition: Object) -> str:
     """Return the channel of a CRD, "" where it names none."""
-    return str((definition["metadata"].get("annotations") or {}).get(f"{GROUP}/channel", ""))
+    return annotation_of(definition, f"{GROUP}/channel")
 
 
 def _expanded(value: Any, shared: list[Object]) -> Any:

@@ -12,7 +12,7 @@ import orjson
 
 from moorings_core.client.resources import PODS
 from moorings_core.patience import Deadline
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_of
 
 from . import direct_get
 from .api_connection import FAILURES, KubectlFailure, credentials_of, respond
@@ -56,8 +56,6 @@ def _becomes_ready(file: Path, name: str, namespace: str, deadline: Deadline) ->
 
 def _is_ready(pod: Object) -> bool:
     generation = pod["metadata"].get("generation", 0)
-    for condition in pod["status"].get("conditions", ()):
-        if condition["type"] == "Ready":
-            observed = condition.get("observedGeneration", pod["status"].get("observedGeneration", generation))
-            return bool(condition["status"] == "True" and observed >= generation)
-    return False
+    condition = condition_of(pod, "Ready") or {}
+    observed = condition.get("observedGeneration", pod["status"].get("observedGeneration", generation))
+    return bool(condition.get("status") == "True" and observed >= generation)

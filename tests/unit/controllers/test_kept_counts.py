@@ -15,7 +15,7 @@ from moorings_core.controllers.framework import Cache, View
 from moorings_core.controllers.framework.offload import Locks
 from moorings_core.controllers.node_heartbeats import Heartbeats
 from moorings_core.controllers.replica_counts import DeletionOrder, ReplicaCounts
-from moorings_core.ports.objects import key_of
+from moorings_core.ports.objects import is_deleting, key_of
 from moorings_core.scheme.label_index import ByLabel, BySelector
 from moorings_core.scheme.selectors import from_label_selector
 
@@ -72,7 +72,7 @@ def test_replica_counts(seed):
         assert kept.unselected == {key_of(pod): pod for pod in every if pod not in own}
         assert (kept.active, kept.ready) == (len(active), sum(map(pods.is_ready, active)))
         assert kept.fully_labeled == sum(labels.items() <= pod["metadata"]["labels"].items() for pod in active)
-        assert kept.terminating == sum(pods.is_terminating(pod) and not pods.is_finished(pod) for pod in own)
+        assert kept.terminating == sum(is_deleting(pod) and not pods.is_finished(pod) for pod in own)
         assert kept.available(START) == sum(pods.is_available(pod, min_ready, START) for pod in active)
         assert kept.until_available(START) == pods.until_available(active, min_ready, START)
 

@@ -32,6 +32,7 @@ from moorings_core.controllers.job_tracking import JobPods
 from moorings_core.controllers.nodeipam import NodeIpamController
 from moorings_core.controllers.statefulset import StatefulSetController
 from moorings_core.ports.cluster import NetworkConfig
+from moorings_core.ports.objects import is_deleting
 from moorings_core.scheme.kinds import built_in
 from tests.examples import examples
 
@@ -226,7 +227,7 @@ def full_count_of_failures(stored, count, found, now):
     for index in set(range(stored["spec"]["completions"])) - set(count.indexes) - set(count.failed_indexes):
         own = sorted((pod for pod in found if index_of(pod) == index), key=lambda pod: (before(pod), pod["metadata"]["name"]))
         waits = own and pods.phase(own[-1]) == "Failed" and timestamps.since(finish_time(own[-1]), now) < 10 * 2 ** before(own[-1])
-        free += [] if waits or any(pods.is_active(pod) or pods.is_terminating(pod) for pod in own) else [index]
+        free += [] if waits or any(pods.is_active(pod) or is_deleting(pod) for pod in own) else [index]
     return failures, sorted(free)
 
 
@@ -311,7 +312,7 @@ async def test_a_disruption_budget(seed):
     selected = [pod for pod in api.all(r.PODS) if not selector or pod["metadata"]["labels"] == {"app": "a"}]
     status = api.read(r.POD_DISRUPTION_BUDGETS, "b", "d")["status"]
     assert status["expectedPods"] == len(selected)
-    assert status["currentHealthy"] == sum(pods.is_ready(pod) and not pods.is_terminating(pod) for pod in selected)
+    assert status["currentHealthy"] == sum(pods.is_ready(pod) and not is_deleting(pod) for pod in selected)
 
 
 def full_count_of_expected_pods(view):

@@ -20,11 +20,11 @@ from moorings_core.client.resources import (
     RESOURCE_CLAIMS,
     RESOURCE_SLICES,
 )
-from moorings_core.component_helpers.pod_group import INITIALLY_SCHEDULED, condition_of
+from moorings_core.component_helpers.pod_group import INITIALLY_SCHEDULED
 from moorings_core.ports.client import Create
 from moorings_core.ports.cluster import ClusterConfig, ServerConfig
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Key
+from moorings_core.ports.objects import Key, condition_of
 from moorings_core.scheduler.offline import OfflineScheduler
 from moorings_core.scheduler.scheduler import Scheduler
 from moorings_testing import in_memory_api, until

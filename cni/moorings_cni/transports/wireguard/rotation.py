@@ -10,7 +10,7 @@ from moorings_core.client.resources import NODES
 from moorings_core.pod_network.announcements import view_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.network import ERROR, WIREGUARD_KEY, WIREGUARD_ROTATION, NetworkError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotation_of
 from moorings_core.ports.simulation import REAL_NODES
 
 POLL_SECONDS = 0.1
@@ -25,7 +25,7 @@ async def rotate(client: Client, names: Sequence[str], *, wait: float, dry_run: 
     for node in _chosen((await client.list(NODES, labels=REAL_NODES)).items, names):
         name = node["metadata"]["name"]
         if dry_run:
-            yield f"would replace the key of {name}, {_annotation(node, WIREGUARD_KEY)}"
+            yield f"would replace the key of {name}, {annotation_of(node, WIREGUARD_KEY)}"
             continue
         asked = await client.patch(NODES, name, "", {"metadata": {"annotations": {WIREGUARD_ROTATION: str(uuid.uuid4())}}})
         if view_of(asked).live:
@@ -38,7 +38,7 @@ async def rotate(client: Client, names: Sequence[str], *, wait: float, dry_run: 
 
 def _chosen(nodes: Sequence[Object], names: Sequence[str]) -> list[Object]:
     by_name = {node["metadata"]["name"]: node for node in nodes}
-    with_key = {name: node for name, node in by_name.items() if _annotation(node, WIREGUARD_KEY)}
+    with_key = {name: node for name, node in by_name.items() if annotation_of(node, WIREGUARD_KEY)}
     for name in names:
         if name not in by_name:
             raise NetworkError(f"there is no node {name}: `kubectl get nodes` lists them")
@@ -52,17 +52,13 @@ def _chosen(nodes: Sequence[Object], names: Sequence[str]) -> list[Object]:
 async def _new_key(client: Client, node: Object, wait: float) -> str:
     """A node announces a key only once it is on its disk and in its device."""
     name = node["metadata"]["name"]
-    old = _annotation(node, WIREGUARD_KEY)
+    old = annotation_of(node, WIREGUARD_KEY)
     try:
         async with asyncio.timeout(wait):
-            while _annotation(node, WIREGUARD_KEY) in (old, ""):
+            while annotation_of(node, WIREGUARD_KEY) in (old, ""):
                 await asyncio.sleep(POLL_SECONDS)
                 node = await client.get(NODES, name)
     except TimeoutError:
-        reason = _annotation(node, ERROR) or "is its agent running?"
+        reason = annotation_of(node, ERROR) or "is its agent running?"
         raise NetworkError(f"node {name} has announced no new key within {wait:g} s, and the request stays open: {reason}") from None
-    return _annotation(node, WIREGUARD_KEY)
-
-
-def _annotation(node: Object, key: str) -> str:
-    return str((node["metadata"].get("annotations") or {}).get(key, ""))
+    return annotation_of(node, WIREGUARD_KEY)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from moorings_core.component_helpers.storage_class import DEFAULT, asks_for_class
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import annotations_of
 
 from .attributes import Attributes
 from .plugin import ClusterView, PluginStep
@@ -25,7 +25,7 @@ def default_storage(cluster: ClusterView, a: Attributes) -> None:
 def default_ingress(cluster: ClusterView, a: Attributes) -> None:
     """Give an Ingress the default class."""
     spec = a.new.setdefault("spec", {})
-    if spec.get("ingressClassName") is None and INGRESS_CLASS not in _annotations(a.new):
+    if spec.get("ingressClassName") is None and INGRESS_CLASS not in annotations_of(a.new):
         name = _newest_default(cluster, ("networking.k8s.io", "ingressclasses"), (INGRESS_DEFAULT,))
         if name:
             spec["ingressClassName"] = name
@@ -39,10 +39,6 @@ def _newest_default(cluster: ClusterView, resource: tuple[str, str], marks: tupl
         return ""
     newest = max(m["creationTimestamp"] for m in marked)
     return str(min(m["name"] for m in marked if m["creationTimestamp"] == newest))
-
-
-def _annotations(obj: Object) -> Object:
-    return obj["metadata"].get("annotations") or {}
 
 
 CLAIMS = ("", "persistentvolumeclaims")

@@ -7,8 +7,8 @@ from zoneinfo import ZoneInfo
 
 from moorings_core.component_helpers import volume_backups as backups
 from moorings_core.component_helpers.volume_backups import GROUP, TASK_PLURALS
-from moorings_core.component_helpers.volume_moves import HOLD, annotation
-from moorings_core.ports.objects import Key
+from moorings_core.component_helpers.volume_moves import HOLD
+from moorings_core.ports.objects import Key, annotation_of
 from moorings_core.values import cron
 
 from .attributes import Attributes
@@ -71,7 +71,7 @@ def protect_restore(cluster: ClusterView, a: Attributes) -> None:
     """Refuse to release a claim that a task still fills. Raises Forbidden."""
     if a.old is None or a.context.user.name == CONTROLLERS or backups.task_owner(a.old) is None:
         return
-    if annotation(a.old, HOLD) and not annotation(a.new, HOLD):
+    if annotation_of(a.old, HOLD) and not annotation_of(a.new, HOLD):
         raise a.forbidden(f"the claim's data is incomplete, so the annotation {HOLD} has to stay")
 
 

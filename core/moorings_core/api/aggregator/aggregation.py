@@ -27,11 +27,12 @@ from moorings_core.api.tunnels.service_resolver import ServiceResolver, verifyin
 from moorings_core.api.writing.writes import Writer
 from moorings_core.client.transport import Connection, ConnectionBroken, as_sent
 from moorings_core.client.transport import Endpoint as Place
+from moorings_core.component_helpers.conditions import is_true
 from moorings_core.http.message import Request, Response
 from moorings_core.limits import MAX_AGGREGATED_RESPONSE_BYTES
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, NotFound, ServiceUnavailable
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, condition_of
 from moorings_core.scheme.kinds import Kind, Scheme
 from moorings_core.scheme.openapi_aggregation import OpenApiPart, group_version_part
 
@@ -331,7 +332,7 @@ class Aggregator:
         def change(old: Object) -> Object:
             new: Object = deep_copy(old)
             all_told: list[Object] = (old.get("status") or {}).get("conditions") or []
-            before: Object = next((c for c in all_told if c.get("type") == "Available"), {})
+            before = condition_of(old, "Available") or {}
             condition = {"type": "Available", "status": "True" if holds else "False", "reason": reason, "message": words}
             moment = before["lastTransitionTime"] if before.get("status") == condition["status"] else now()
             others = [c for c in all_told if c is not before]
@@ -391,8 +392,7 @@ def _part(body: bytes, version: Version) -> OpenApiPart:
 
 
 def _is_available(service: Object) -> bool:
-    conditions = (service.get("status") or {}).get("conditions") or ()
-    return any(c.get("type") == "Available" and c.get("status") == "True" for c in conditions)
+    return is_true(service, "Available")
 
 
 _PRIORITIES: Mapping[str, int] = {"": 18000, "apps": 17800, "batch": 17400, "networking.k8s.io": 17200}

@@ -17,7 +17,7 @@ from moorings_core.api.cache.watch_cache import WatchCache, put_record, store_ke
 from moorings_core.api.encoding.codec import now
 from moorings_core.api.server_side_apply import update_tracking
 from moorings_core.api.server_side_apply.managed_fields import UPDATE, Manager
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, condition_of
 from moorings_core.ports.store import DeleteRecord, Operation
 from moorings_core.scheme.schema import named
 
@@ -144,8 +144,8 @@ def parent_of(service: Object) -> Object:
 
 def is_ready(cidr: Object) -> bool:
     """Whether a ServiceCIDR may give addresses; without a condition it may."""
-    conditions = (cidr.get("status") or {}).get("conditions") or ()
-    return next((str(c.get("status")) == "True" for c in conditions if c.get("type") == "Ready"), True)
+    ready = condition_of(cidr, "Ready")
+    return ready is None or ready.get("status") == "True"
 
 
 @functools.lru_cache(maxsize=64)

@@ -18,7 +18,7 @@ from moorings_core.api.requests.context import SYSTEM, Context, WriteOptions
 from moorings_core.api.writing.writes import Writer
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, condition_status, key_of
 from moorings_core.scheme.custom_kinds import kinds_of
 from moorings_core.scheme.custom_resources import crd_status, crd_strategy, served_kinds
 from moorings_core.scheme.custom_resources.version_priority import sorted_versions
@@ -104,7 +104,7 @@ class CrdController:
         """Update the scheme from the definitions."""
         made: dict[str, tuple[str, list[Kind]]] = {}
         for crd in self._all():
-            if crd_strategy.condition(crd, "Established") != "True":
+            if condition_status(crd, "Established") != "True":
                 continue
             name, version = crd["metadata"]["uid"], crd["metadata"]["resourceVersion"]
             known = self._made.get(name)
@@ -196,7 +196,7 @@ class CrdController:
         if crd is None:
             return
         collection = self._cache.collection(crd["spec"]["group"], crd["spec"]["names"]["plural"])
-        if crd_strategy.condition(crd, "Established") == "True" and (kind := _storage_kind(crd)) is not None:
+        if condition_status(crd, "Established") == "True" and (kind := _storage_kind(crd)) is not None:
             text = "CustomResource deletion is in progress"
             await self._write(crd, _terminating(True, "InstanceDeletionInProgress", text), "status")
             gone = asyncio.Event()
@@ -234,7 +234,7 @@ def _kinds(crd: Object) -> list[Kind]:
 
 
 def _is_settled(crd: Object) -> bool:
-    return crd_strategy.condition(crd, "Established") == "True" or crd_strategy.condition(crd, "NamesAccepted") == "False"
+    return condition_status(crd, "Established") == "True" or condition_status(crd, "NamesAccepted") == "False"
 
 
 def _place(kind: Kind) -> tuple[str, str, str]:

@@ -7,9 +7,8 @@ from __future__ import annotations
 
 import datetime
 
-from moorings_core.apis.common_columns import condition_of
 from moorings_core.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_of
 from moorings_core.scheme.custom_resources import crd_status, crd_strategy
 from moorings_core.scheme.printer_column import NAME, UNKNOWN, Column, field_column
 

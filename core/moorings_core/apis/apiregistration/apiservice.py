@@ -8,9 +8,8 @@ from __future__ import annotations
 
 import datetime
 
-from moorings_core.apis.common_columns import condition_of
 from moorings_core.apis.strategy import ALL_METADATA, Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_of
 from moorings_core.scheme.field_errors import FieldError, Path, invalid, required
 from moorings_core.scheme.printer_column import AGE, NAME, Column
 from moorings_core.values import names

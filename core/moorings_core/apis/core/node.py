@@ -10,7 +10,7 @@ import re
 from collections.abc import Sequence
 
 from moorings_core.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_of
 from moorings_core.scheme.field_errors import FieldError, Path, duplicate, forbidden, invalid, repeats
 from moorings_core.scheme.printer_column import AGE, NAME, NONE, UNKNOWN, Column, field_column
 from moorings_core.scheme.validation import legacy_ips
@@ -138,8 +138,8 @@ ROLE = "node-role.kubernetes.io/"
 
 
 def _node_status(node: Object, _: datetime.datetime) -> str:
-    ready = next((c["status"] for c in node.get("status", {}).get("conditions") or () if c["type"] == "Ready"), None)
-    word = "Unknown" if ready is None else "Ready" if ready == "True" else "NotReady"
+    ready = condition_of(node, "Ready")
+    word = "Unknown" if ready is None else "Ready" if ready["status"] == "True" else "NotReady"
     return word + (",SchedulingDisabled" if node.get("spec", {}).get("unschedulable") else "")
 
 

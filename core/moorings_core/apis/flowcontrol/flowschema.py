@@ -10,7 +10,7 @@ from collections.abc import Sequence
 
 from moorings_core.apis.flowcontrol.prioritylevelconfiguration import validate_status_update
 from moorings_core.apis.strategy import ALL_METADATA, Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_status
 from moorings_core.scheme.field_errors import FieldError, Path, forbidden, invalid, not_supported, required
 from moorings_core.scheme.printer_column import AGE, NAME, Column, field_column
 from moorings_core.scheme.validation.formats import named
@@ -132,8 +132,7 @@ def _url(url: str) -> str:
 
 
 def _dangling(obj: Object, _: datetime.datetime) -> str:
-    conditions = (obj.get("status") or {}).get("conditions") or ()
-    return next((str(c.get("status")) for c in conditions if c.get("type") == "Dangling"), "?")
+    return condition_status(obj, "Dangling") or "?"
 
 
 STRATEGY = Strategy(

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from moorings_core.apis.strategy import ALL_METADATA, Strategy
-from moorings_core.component_helpers.pod_group import INITIALLY_SCHEDULED, condition_of, min_count
-from moorings_core.ports.objects import Object
+from moorings_core.component_helpers.pod_group import INITIALLY_SCHEDULED, min_count
+from moorings_core.ports.objects import Object, condition_of
 from moorings_core.scheme.field_errors import FieldError, Path, required
 from moorings_core.scheme.printer_column import AGE, NAME, Column, field_column
 from moorings_core.scheme.validation.conditions import conditions

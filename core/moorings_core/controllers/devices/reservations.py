@@ -11,7 +11,7 @@ from moorings_core.controllers import pods, writes
 from moorings_core.controllers.controller_ref import controller_of
 from moorings_core.controllers.framework import Intent, LiveRead, Result, View
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, finalizers_of, is_deleting
 
 FINALIZER = "resource.kubernetes.io/delete-protection"
 """The scheduler's: a claim without it was allocated by another client, and stays so."""
@@ -22,7 +22,7 @@ MAX_CONSUMERS = 256
 
 def is_done(pod: Object) -> bool:
     """Whether a pod does not run and never will."""
-    return pods.is_finished(pod) or (pods.is_terminating(pod) and not pod["spec"].get("nodeName"))
+    return pods.is_finished(pod) or (is_deleting(pod) and not pod["spec"].get("nodeName"))
 
 
 def reserve(claim: Object, view: View) -> Result:
@@ -48,7 +48,7 @@ def _is_pod(consumer: Object) -> bool:
 
 
 def _is_protected(claim: Object) -> bool:
-    return FINALIZER in (claim["metadata"].get("finalizers") or ())
+    return FINALIZER in finalizers_of(claim)
 
 
 def _cached(reference: Object, namespace: str, view: View) -> Object | None:

@@ -13,7 +13,7 @@ from moorings_core.component_helpers.pod_claims import allocated_devices
 from moorings_core.controllers import conditions, timestamps, writes
 from moorings_core.controllers.framework import Intent, View
 from moorings_core.controllers.framework.offload import ReadsLargeObject
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, condition_of, key_of
 
 from .taints import BY_SELECTOR, NO_EXECUTE, is_current, selector_of, selectors_matching, tolerated_for, users_of
 
@@ -33,7 +33,7 @@ def selected_claims(rule: Object, view: View) -> Sequence[Object]:
 
 def is_observed(rule: Object) -> bool:
     """Whether the condition is about the present spec."""
-    condition = conditions.find(rule, CONDITION)
+    condition = condition_of(rule, CONDITION)
     return condition is not None and condition.get("observedGeneration") == rule["metadata"].get("generation")
 
 
@@ -42,7 +42,7 @@ def update_status(rule: Object, view: View, evicted: int, now: datetime) -> list
     reason, message = _summary(rule, view, evicted)
     message += f" {_count(evicted, 'pod')} evicted since starting the controller." if evicted else ""
     new = {"type": CONDITION, "status": str(reason == "PodsPendingEviction"), "reason": reason, "message": message.strip()}
-    old, status = conditions.find(rule, CONDITION) or {}, rule.get("status") or {}
+    old, status = condition_of(rule, CONDITION) or {}, rule.get("status") or {}
     if is_observed(rule) and all(old.get(field, "") == value for field, value in new.items()):
         return []
     condition = {**new, "observedGeneration": rule["metadata"].get("generation"), "lastTransitionTime": timestamps.stamp(now)}

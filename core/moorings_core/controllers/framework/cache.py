@@ -19,7 +19,7 @@ from moorings_core.client.large_objects import is_large
 from moorings_core.limits import LARGE_CACHED_BYTES
 from moorings_core.ports.client import ObjectList
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.ports.objects import Key, Object, Resource, is_deleting, key_of
 
 from .index import Index
 from .offload import Locks, ReadsLargeObject, expect_work
@@ -179,7 +179,7 @@ class Cache:
         if key not in self._condemned:
             return obj
         uid, when = self._condemned[key]
-        if uid != obj["metadata"].get("uid", "") or _deleting(obj):
+        if uid != obj["metadata"].get("uid", "") or is_deleting(obj):
             self._condemned.pop(key, None)
             return obj
         return {**obj, "metadata": {**obj["metadata"], "deletionTimestamp": when}}
@@ -292,7 +292,3 @@ def _is_copy(one: Object, other: Object) -> bool:
 
 def _same(one: Object, other: Object) -> bool:
     return bool(one["metadata"].get("uid") == other["metadata"].get("uid"))
-
-
-def _deleting(obj: Object) -> bool:
-    return bool(obj["metadata"].get("deletionTimestamp"))

@@ -13,8 +13,8 @@ from typing import NamedTuple, Protocol
 
 from moorings_core.component_helpers.resource_lists import is_pod_level_resource, total_pod_resources
 from moorings_core.component_helpers.sidecars import sidecars
-from moorings_core.controllers import conditions, pods, timestamps
-from moorings_core.ports.objects import Object
+from moorings_core.controllers import pods, timestamps
+from moorings_core.ports.objects import Object, condition_of, is_deleting
 from moorings_core.values.quantity import to_milli
 
 MAX_REPLICAS = 2**31 - 1
@@ -172,7 +172,7 @@ def _grouped(found: Sequence[Object], values: Mapping[str, Value], *, cpu: bool,
     ready, unready, missing, ignored = 0, set(), set(), set()
     for pod in found:
         name, phase = pod["metadata"]["name"], pods.phase(pod)
-        if pods.is_terminating(pod) or phase == "Failed":
+        if is_deleting(pod) or phase == "Failed":
             ignored.add(name)
         elif phase == "Pending":
             unready.add(name)
@@ -187,7 +187,7 @@ def _grouped(found: Sequence[Object], values: Mapping[str, Value], *, cpu: bool,
 
 def _only_begins(pod: Object, value: Value, now: datetime) -> bool:
     """Whether a pod's cpu is that of its start, which says nothing of what it will take."""
-    condition, started = conditions.find(pod, "Ready"), timestamps.parse(pod["status"].get("startTime"))
+    condition, started = condition_of(pod, "Ready"), timestamps.parse(pod["status"].get("startTime"))
     changed = timestamps.parse(condition.get("lastTransitionTime")) if condition else None
     if condition is None or started is None or changed is None:
         return True

@@ -24,13 +24,13 @@ from weakref import WeakValueDictionary
 from moorings_core import atomic_files
 from moorings_core.backoff import Backoff
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
-from moorings_core.component_helpers.volume_moves import HOLD, annotation
+from moorings_core.component_helpers.volume_moves import HOLD
 from moorings_core.kernel import mounts, remote_mounts
 from moorings_core.kubelet.token_manager import SECONDS, TokenManager
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, annotation_of
 from moorings_core.protos import csi_pb2 as csi
 
 from . import pending_unstage, secrets
@@ -72,7 +72,7 @@ class CsiMounter:
         claim = await self._client.get(PERSISTENT_VOLUME_CLAIMS, claim_name, namespace)
         if claim.get("status", {}).get("phase") != "Bound":
             raise VolumeNotReady(f"persistentvolumeclaim {claim_name!r} is not bound")
-        if annotation(claim, HOLD):
+        if annotation_of(claim, HOLD):
             raise VolumeHeld(f"persistentvolumeclaim {claim_name!r} is being moved to another volume, or restored from a backup")
         volume = await self._client.get(PERSISTENT_VOLUMES, claim["spec"]["volumeName"])
         if volume["spec"].get("claimRef", {}).get("uid") != claim["metadata"]["uid"]:

@@ -13,7 +13,7 @@ from random import Random
 
 from moorings_core.client.large_objects import is_large, run_in_worker_thread
 from moorings_core.component_helpers import reclaimed
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, labels_of
 from moorings_core.scheduler.default_preemption.preemption import PreemptionEvaluator
 from moorings_core.scheduler.default_preemption.search_progress import SearchProgress, Unfinished
 from moorings_core.scheduler.default_preemption.victim_selection import PreemptionPlan
@@ -30,7 +30,6 @@ from moorings_core.scheduler.scheduler_cache import SchedulerCache
 from moorings_core.scheduler.scheduling_queue import QueuedPodInfo
 from moorings_core.scheduler.state.default_selector import DefaultSelector
 from moorings_core.scheduler.state.node_array_types import Booleans, Rejections
-from moorings_core.scheduler.state.pod_info import pod_labels
 from moorings_core.scheduler.volumes import reclaimed_pods
 from moorings_core.scheduler.volumes.volume_binding import NO_CLAIMS, PodClaims, Unschedulable, claims_of
 from moorings_core.scheduler.volumes.volume_filter import VolumeFilter
@@ -215,7 +214,7 @@ class SchedulingCycle:
     def _neighbours(self, waiting: QueuedPodInfo, pods: EquivalenceClass) -> InterPodAffinity | None:
         if not (pods.terms or self._nodes.affinity_index):
             return None
-        return InterPodAffinity(self._nodes, pods.terms, waiting.key.namespace, pod_labels(waiting.pod), pods.profile) or None
+        return InterPodAffinity(self._nodes, pods.terms, waiting.key.namespace, labels_of(waiting.pod), pods.profile) or None
 
     def _quick_choice(self, key: Key, pods: EquivalenceClass, neighbours: InterPodAffinity | None, places: VolumeFilter | None) -> str:
         """Return a node without evaluating all nodes, or "": the one that the pod is nominated or tied to, or the best of a ranking."""

@@ -13,7 +13,7 @@ from random import Random
 
 import numpy as np
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_of
 from moorings_core.scheduler.placement.equivalence_class import EquivalenceClass
 from moorings_core.scheduler.placement.schedule_one import (
     NO_PREEMPTION_VICTIMS,
@@ -101,8 +101,7 @@ def is_preempted(pod: Object) -> bool:
     """Whether a pod is terminating because it was preempted."""
     if "deletionTimestamp" not in pod["metadata"]:
         return False
-    conditions = (pod.get("status") or {}).get("conditions") or ()
-    found = next((c for c in conditions if c["type"] == "DisruptionTarget"), None)
+    found = condition_of(pod, "DisruptionTarget")
     return found is not None and found["status"] == "True" and found.get("reason") == PREEMPTED
 
 

@@ -7,14 +7,14 @@ from __future__ import annotations
 
 from moorings_core.client.resources import RESOURCE_CLAIMS
 from moorings_core.ports.client import Delete, Patch, PatchType, Write
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, finalizers_of, key_of
 
 FINALIZER = "resource.kubernetes.io/delete-protection"
 
 
 def is_protected(claim: Object) -> bool:
     """Whether a claim has the finalizer, which must be there before its allocation."""
-    return FINALIZER in (claim["metadata"].get("finalizers") or ())
+    return FINALIZER in finalizers_of(claim)
 
 
 def protect(claim: Object) -> Write:

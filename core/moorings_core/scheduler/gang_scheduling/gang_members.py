@@ -7,10 +7,9 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from moorings_core.component_helpers.pod_group import min_count, pod_group_name
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, is_deleting, key_of
 from moorings_core.scheduler.cycles.pending_writes import PendingWrites
 from moorings_core.scheduler.profiles.profile import DEFAULT_SCHEDULER
-from moorings_core.scheduler.state.cluster_events import is_terminating
 from moorings_core.scheduler.state.listers import Lister
 from moorings_core.scheduler.state.pod_resources import finished
 
@@ -126,7 +125,7 @@ class GangMembers:
             self._join(new, now)
 
     def _role(self, pod: Object | None) -> Role:
-        if pod is None or not pod_group_name(pod) or is_terminating(pod):
+        if pod is None or not pod_group_name(pod) or is_deleting(pod):
             return ""
         spec = pod["spec"]
         if spec.get("nodeName"):

@@ -6,11 +6,11 @@ import asyncio
 import datetime
 
 from moorings_core.client.resources import POD_GROUPS, PODS
-from moorings_core.component_helpers.pod_group import INITIALLY_SCHEDULED, condition_of, min_count
+from moorings_core.component_helpers.pod_group import INITIALLY_SCHEDULED, min_count
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client, Patch
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, condition_of
 from moorings_core.scheduler.cycles.pod_scheduled_condition import unschedulable_patch
 from moorings_core.scheduler.cycles.recorders import Recorders
 from moorings_core.scheduler.default_preemption.preemption import PreemptionEvaluator

@@ -12,7 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, labels_of
 from moorings_core.scheduler.components import Components
 from moorings_core.scheduler.cycles.scheduling_cycle import Decision
 from moorings_core.scheduler.framework import Outdated, Rejected
@@ -20,7 +20,7 @@ from moorings_core.scheduler.placement.equivalence_class import EquivalenceClass
 from moorings_core.scheduler.placement.schedule_one import ScheduleResult
 from moorings_core.scheduler.scheduler_cache import assigned_pod, unassigned_pod
 from moorings_core.scheduler.scheduling_queue import QueuedPodInfo
-from moorings_core.scheduler.state.pod_info import PodInfo, pod_labels
+from moorings_core.scheduler.state.pod_info import PodInfo
 from moorings_core.scheduler.state.pod_resources import finished
 from moorings_core.scheduler.volumes.volume_binding import claim_names
 
@@ -119,7 +119,7 @@ class GangTrial:
             await self.pause()
             if not self._lacking:
                 break
-            likeness = member[1].name, *pod_labels(member[0].pod).items(), self._nominations.node_of(member[0].key)
+            likeness = member[1].name, *labels_of(member[0].pod).items(), self._nominations.node_of(member[0].key)
             if likeness not in hopeless:
                 decision = await self.decide(member, preempt=False)
                 if self._place(decision):

@@ -6,9 +6,8 @@ Source: kube-scheduler's pkg/scheduler/framework/events.go, and EventsToRegister
 
 from __future__ import annotations
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, is_deleting, labels_of
 
-from .pod_info import pod_labels
 from .pod_resources import allocated_resources, finished
 
 
@@ -53,25 +52,18 @@ def assigned_pod_changed(old: Object | None, new: Object) -> bool:
     return (
         old is None
         or old["spec"] != new["spec"]
-        or pod_labels(old) != pod_labels(new)
+        or labels_of(old) != labels_of(new)
         or allocated_resources(old) != allocated_resources(new)
-        or is_terminating(old) != is_terminating(new)
+        or is_deleting(old) != is_deleting(new)
     )
 
 
 def assigned_pod_gives_way(old: Object | None, new: Object) -> bool:
     """Whether a changed pod may leave room, as one that became smaller, or be no obstacle any more, as a relabelled or terminating one."""
-    return old is not None and bool(
-        allocated_resources(old) or pod_labels(old) != pod_labels(new) or is_terminating(old) != is_terminating(new)
-    )
+    return old is not None and bool(allocated_resources(old) or labels_of(old) != labels_of(new) or is_deleting(old) != is_deleting(new))
 
 
 def namespace_labels_changed(old: Object | None, new: Object | None) -> bool:
     """Whether the namespaces that a pod affinity term selects may be others."""
     before, now = ((each or {"metadata": {}})["metadata"].get("labels") for each in (old, new))
     return bool(before != now)
-
-
-def is_terminating(pod: Object) -> bool:
-    """Whether the deletion of a pod was requested."""
-    return "deletionTimestamp" in pod["metadata"]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key
 
 from .affinity_terms import AffinityTerm
 from .pod_resources import PodResources
@@ -26,9 +26,3 @@ class PodInfo(NamedTuple):
     """Whether it is only nominated: resources are reserved for it while its victims terminate"""
     terms: Sequence[AffinityTerm] = ()
     """Its pod affinity and anti-affinity terms"""
-
-
-def pod_labels(pod: Object) -> Mapping[str, str]:
-    """Return the labels of a pod."""
-    labels: Mapping[str, str] = pod["metadata"].get("labels", {})
-    return labels

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 
 import numpy as np
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 from moorings_core.scheduler.profiles.scoring_strategies import broken_line
 from moorings_core.scheduler.state.node_array_types import Booleans, Integers
 from moorings_core.scheduler.state.node_info import NodeInfoTable
@@ -31,7 +31,7 @@ class UnboundClaims:
         self._sizes, self._unreachable = claims.existing.everywhere(columns)
         self.matched: Integers = sum(((sizes >= 0).astype(np.int64) for sizes in self._sizes.values()), self._none + 1)
         self._totals = {
-            _name(claim): view.capacities(_name(storage_class)).totals(claim_size(claim), columns)
+            name_of(claim): view.capacities(name_of(storage_class)).totals(claim_size(claim), columns)
             for claim, storage_class in claims.waiting
             if binding.publishes_capacity(storage_class, view)
         }
@@ -43,7 +43,7 @@ class UnboundClaims:
                 yield binding.NOT_AFFINE, np.arange(self._columns.capacity) != self._columns.index.get(selected, -1)
         yield binding.NO_VOLUME, self._unreachable
         for claim, storage_class in self._claims.waiting:
-            unmatched = self._sizes.get(_name(claim), self._none) < 0
+            unmatched = self._sizes.get(name_of(claim), self._none) < 0
             yield from ((reason, nodes & unmatched) for reason, nodes in self._against_provisioning(claim, storage_class))
 
     def _against_provisioning(self, claim: Object, storage_class: Object) -> Iterator[tuple[str, Booleans]]:
@@ -54,8 +54,8 @@ class UnboundClaims:
             yield binding.NOT_TOPOLOGY, ~np.logical_or.reduce([self._within(each) for each in topologies])
         if source := binding.source_topology(claim):
             yield binding.NOT_SOURCE, ~labels_mask(self._columns, source)
-        if _name(claim) in self._totals:
-            yield binding.NO_ROOM, self._totals[_name(claim)] < 0
+        if name_of(claim) in self._totals:
+            yield binding.NO_ROOM, self._totals[name_of(claim)] < 0
 
     def _within(self, topology: Object) -> Booleans:
         masks = (values_mask(self._columns, each["key"], each["values"]) for each in topology.get("matchLabelExpressions") or ())
@@ -65,7 +65,7 @@ class UnboundClaims:
         """Return 0..100 for each node: the mean over storage classes of the shape's score for their utilization."""
         by_class = defaultdict[str, list[Object]](list)
         for claim, storage_class in self._claims.waiting:
-            by_class[_name(storage_class)].append(claim)
+            by_class[name_of(storage_class)].append(claim)
         line, total, count = _line(tuple(shape)), self._none + 1, self._none + 1
         for utilization in map(self._utilization, by_class.values()):
             total += line[utilization]
@@ -78,7 +78,7 @@ class UnboundClaims:
         requested, capacity = np.zeros((2, self._columns.capacity))
         counted = np.zeros(self._columns.capacity, bool)
         for claim in claims:
-            sizes, totals = self._sizes.get(_name(claim), self._none), self._totals.get(_name(claim), self._none)
+            sizes, totals = self._sizes.get(name_of(claim), self._none), self._totals.get(name_of(claim), self._none)
             exists, provisioned = sizes >= 0, (totals >= 0) & (self.matched == 0)
             capacity = np.where(provisioned, totals, capacity + sizes * exists)
             requested += float(claim_size(claim)) * (exists | provisioned)
@@ -91,7 +91,3 @@ class UnboundClaims:
 def _line(shape: tuple[tuple[int, int], ...]) -> Integers:
     """Return the score for each utilization; the last, which -1 selects, is 0."""
     return np.array([*(broken_line(shape, percent) for percent in range(101)), 0])
-
-
-def _name(obj: Object) -> str:
-    return str(obj["metadata"]["name"])

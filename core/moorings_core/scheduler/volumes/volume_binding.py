@@ -17,7 +17,7 @@ from moorings_core.component_helpers.node_affinity import matches_node_selector
 from moorings_core.component_helpers.storage_class import allows_topology, class_of
 from moorings_core.component_helpers.volume_matching import reservation
 from moorings_core.ports.client import Patch, Write
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, annotation_of, key_of
 
 from .available_volumes import MatchingVolumes, claim_size
 from .find_matching_volumes import NO_PROVISIONER, SELECTED_NODE, StaticBindings
@@ -161,7 +161,7 @@ def writes_before_binding(claims: PodClaims, node: str, given: Mapping[str, Obje
 
 def selected_node(claim: Object) -> str:
     """Return the node that a claim's volume is being provisioned for, or ""."""
-    return str((claim["metadata"].get("annotations") or {}).get(SELECTED_NODE) or "")
+    return annotation_of(claim, SELECTED_NODE)
 
 
 def can_be_provisioned(claim: Object, storage_class: Object) -> bool:

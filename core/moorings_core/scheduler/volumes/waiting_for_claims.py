@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, annotation_of
 
 from .find_matching_volumes import SELECTED_NODE
 from .volume_binding import is_bound
@@ -95,4 +95,4 @@ def _is_given_back(old: Object | None, new: Object, node: str) -> bool:
 
 
 def _node(claim: Object) -> str:
-    return str((claim["metadata"].get("annotations") or {}).get(SELECTED_NODE) or "")
+    return annotation_of(claim, SELECTED_NODE)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import copy
 from collections.abc import Iterable
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_status
 
 from . import crd_strategy, structural_schema
 from .crd_strategy import SPEC
@@ -20,7 +20,7 @@ def calculate_status(crd: Object, others: Iterable[Object], now: str) -> Object:
     accepted = trouble is None
     reason, message = trouble or ("NoConflicts", "no conflicts found")
     _put(conditions, "NamesAccepted", accepted, reason, message, now)
-    if crd_strategy.condition(crd, "Established") != "True":
+    if condition_status(crd, "Established") != "True":
         if accepted:
             _put(conditions, "Established", True, "InitialNamesAccepted", "the initial names have been accepted", now)
         else:

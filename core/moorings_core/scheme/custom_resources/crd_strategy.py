@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from collections.abc import Set as AbstractSet
 from urllib.parse import urlsplit
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_status
 from moorings_core.scheme.field_errors import FieldError, Path, duplicate, forbidden, invalid, not_supported, repeats, required
 from moorings_core.scheme.webhook_client_config import client_config
 from moorings_core.values import names
@@ -74,19 +74,13 @@ def validate_update(new: Object, old: Object) -> list[FieldError]:
     spec, was = new.get("spec") or {}, old["spec"]
     found = [] if spec == was else list(_spec(spec, _unchanged(spec, was)))
     fixed = [("group",), ("names", "plural")]
-    if condition(old, "Established") == "True":
+    if condition_status(old, "Established") == "True":
         fixed = [("scope",), ("names", "kind"), *fixed]
     for place in fixed:
         now, before = _at(spec, place), _at(was, place)
         if now != before:
             found.append(invalid(Path(".".join(("spec", *place))), now, "field is immutable"))
     return [*found, *_stored(new), *_approval(new, old), *([] if was.get("preserveUnknownFields") else _preserve(spec))]
-
-
-def condition(obj: Object, kind: str) -> str:
-    """Return the status of a condition, "" without one."""
-    found = (obj.get("status") or {}).get("conditions") or ()
-    return next((c.get("status", "") for c in found if c.get("type") == kind), "")
 
 
 def _at(spec: Object, place: tuple[str, ...]) -> object:

@@ -13,13 +13,13 @@ import orjson
 
 from moorings_core.limits import LARGE_BYTES
 from moorings_core.monitoring.histogram import evaluations
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_status
 from moorings_core.scheme.field_errors import FieldError, invalid
 from moorings_core.scheme.printer_column import Column
 from moorings_core.scheme.schema import check_types, find_unknown, named
 from moorings_core.scheme.schema import prune as prune_built_in
 
-from . import crd_strategy, printer_columns, pruning, value_validation
+from . import printer_columns, pruning, value_validation
 from .schema import METADATA, CustomSchema
 from .version_priority import sorted_versions
 
@@ -46,7 +46,7 @@ class CustomVersion:
         self.scale: Object | None = subresources.get("scale")
         self.selectable = tuple(f["jsonPath"].removeprefix(".") for f in version.get("selectableFields") or ())
         self.deprecation = _deprecation(crd, version)
-        self.terminating = crd_strategy.condition(crd, "Terminating") == "True"
+        self.terminating = condition_status(crd, "Terminating") == "True"
         self.list_kind: str = crd["spec"]["names"]["listKind"]
         self._columns = version.get("additionalPrinterColumns") or ()
         # most schemas have no default: their text says so in a tenth of the time, which others wait for
