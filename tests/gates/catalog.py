@@ -101,7 +101,7 @@ OWN = (
     _own("e2e/check", "e2e/check", "core/operations"),
     _own("e2e/tutorials", "e2e/tutorials", "docs/tutorials core/cli labs/cli labs/bundled labs/examples"),
     _own("e2e/upgrades", "e2e/upgrades", "core core/restarts core/operations labs labs/lifecycle labs/node"),
-    _own("e2e/others", "e2e", "proxy proxy/* gateway gateway/* core/ports core/standalone labs/_released"),
+    _own("e2e/others", "e2e", "proxy proxy/* gateway gateway/* core/compatibility core/ports core/standalone labs/_released"),
     _own("install/all", "e2e/install", "scripts", uses_proxy=True),
     _own("clouds/labs", "e2e/clouds", f"{CLOUDS} csi/disks"),
     _own("ceph/drivers", "ceph", "csi csi/ceph"),

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core.moved_modules import MOVED
+from moorings_core.compatibility.moved_modules import MOVED
 from tests.interface.snapshot import ROOT
 
 DELETED = {
@@ -66,3 +66,14 @@ def _imports(module):
     except ModuleNotFoundError as error:
         return error.name == "libvirt"  # an extra
     return True
+
+
+def test_a_port_has_its_released_types_whichever_finder_loads_it():
+    script = """
+import sys, importlib.machinery, moorings_core
+assert "moorings_core.ports.cloud" not in sys.modules
+sys.meta_path.insert(0, importlib.machinery.PathFinder)
+from moorings_core.ports.cloud import Instance
+assert Instance("id", "node").state == "running"
+"""
+    subprocess.run([sys.executable, "-c", script], check=True, timeout=60)

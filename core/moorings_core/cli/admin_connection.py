@@ -6,8 +6,8 @@ from pathlib import Path
 
 import click
 
+from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.config import installation
-from moorings_core.moved_modules import names_moved_to
 
 from .host_options import unless_given
 

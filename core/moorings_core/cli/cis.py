@@ -9,7 +9,7 @@ from pathlib import Path
 
 import click
 
-from moorings_core.moved_modules import names_moved_to
+from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.operations.admin_client import with_client
 from moorings_core.operations.cis.rows import check_all
 

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import click
 
+from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.config.kubeconfig_choice import lab_names, labs
-from moorings_core.moved_modules import names_moved_to
 from moorings_core.operations.admin_client import with_client
 from moorings_core.operations.status.cluster_findings import Finding
 from moorings_core.operations.status.cluster_status import cluster_status

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import click
 
-from moorings_core.moved_modules import names_moved_to
+from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.operations.nodes.credentials import issue
 
 from .host_options import CONFIG, DATA

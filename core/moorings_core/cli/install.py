@@ -9,9 +9,9 @@ from pathlib import Path
 
 import click
 
+from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.config import installation
 from moorings_core.config.installation import Flags
-from moorings_core.moved_modules import names_moved_to
 from moorings_core.operations.install import agent as agent_installation
 from moorings_core.operations.install import server as server_installation
 from moorings_core.operations.install import systemd_units

@@ -7,8 +7,8 @@ from uuid import UUID
 
 import click
 
+from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.log import setup_logging
-from moorings_core.moved_modules import names_moved_to
 from moorings_core.restarts import code_stamp
 from moorings_core.server.main import Identity, run_server
 from moorings_core.values.names import certificate_name

@@ -6,6 +6,7 @@ import functools
 from collections.abc import Awaitable, Mapping
 from typing import TYPE_CHECKING, Any, Literal, overload
 
+from moorings_core.compatibility.backends import adapt
 from moorings_core.entry_points import EntryPoint, entry_points
 from moorings_core.ports.backend import Backend, Component, Preflight
 from moorings_core.ports.errors import MooringsError, reason_of
@@ -15,7 +16,6 @@ from moorings_core.ports.runtime import Runtime, RuntimeContext
 from moorings_core.ports.server import ServerContext
 
 from . import named_paths
-from .released_backends import adapt
 
 if TYPE_CHECKING:  # most agents need neither, and their classes take 20 ms to make
     from moorings_core.ports.disks import Disks

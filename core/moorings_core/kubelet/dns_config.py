@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.config.resolv_conf import Dns
-from moorings_core.moved_modules import names_moved_to
 from moorings_core.ports.cluster import ServicesConfig
 from moorings_core.ports.dns import cluster_dns_ip
 from moorings_core.ports.errors import MooringsError

@@ -9,10 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar, runtime_checkable
+from typing import Any, Generic, Protocol, TypeVar, runtime_checkable
 
 from .objects import Key
-from .released import accept_released_order, removed_types
 
 M = TypeVar("M")
 UNINITIALIZED = "node.cloudprovider.kubernetes.io/uninitialized"
@@ -118,9 +117,3 @@ class LoadBalancer:
     origins: tuple[str, ...] = ()
     """For each of `addresses` the name of the pool that it was allocated from"""
     version: str = field(default="", compare=False)
-
-
-accept_released_order(LoadBalancer, 7, str, "version")
-
-if not TYPE_CHECKING:
-    __getattr__ = removed_types("Instance", "Route", "Disk", "Part", "CloudController", "CloudBackend")

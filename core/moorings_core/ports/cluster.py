@@ -8,7 +8,6 @@ from typing import Any
 
 from .links import LinkProperties
 from .machines import MachinesConfig
-from .released import accept_released_order
 from .simulation import SimulatedGroup, SimulationConfig
 from .topology import MAIN_SWITCH, TopologyConfig
 
@@ -396,6 +395,3 @@ class ClusterConfig:
     def has_lab_ipv6(self) -> bool:
         """Whether a lab's devices have IPv6 addresses: it asks for them, or Services or pods have some."""
         return self.lab.topology.ipv6 or any(":" in cidr for cidr in (*self.services.cidrs, *self.network.pod_cidrs))
-
-
-accept_released_order(ClusterConfig, 7, LabConfig, "lab", "timing")

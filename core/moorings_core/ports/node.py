@@ -4,12 +4,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from .backend import Component
 from .client import Client
 from .cluster import ClusterConfig
-from .released import removed_types
 from .runtime import CniDirectories
 
 RECLAIMED = "reclaimed.moorings.dev/"
@@ -47,6 +45,3 @@ class NodeContext:
 
 NodeComponent = Component
 """A part of the agent: network, proxy, DNS, storage, cloud, addons"""
-
-if not TYPE_CHECKING:
-    __getattr__ = removed_types("NodeComponentFactory")

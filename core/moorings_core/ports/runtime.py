@@ -12,7 +12,6 @@ from types import MappingProxyType
 from typing import Literal, NamedTuple, Protocol, runtime_checkable
 
 from .errors import MooringsError
-from .released import accept_released_order
 
 Namespace = Literal["pod", "container", "node", "target"]
 POD_UID = "io.kubernetes.pod.uid"
@@ -167,9 +166,6 @@ class ContainerSpec:
     tty: bool = False
     cdi_devices: tuple[str, ...] = ()
     """Qualified names of the Container Device Interface; only for a runtime with `Features.cdi`"""
-
-
-accept_released_order(ContainerSpec, 15, bool, "stdin", "stdin_once", "tty")
 
 
 @dataclass(frozen=True, slots=True)

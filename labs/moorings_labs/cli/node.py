@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from moorings_core.cli.node import node
 from moorings_core.cli.options import WAIT
-from moorings_core.moved_modules import names_moved_to
+from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.ports.losses import Waiver
 from moorings_core.terminal.plan_review import Review
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from moorings_core.moved_modules import names_moved_to
+from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.values.durations import seconds_of
 
 UNITS = {unit: seconds_of(f"1{unit}") for unit in "smhd"}  # part of the released interface

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from moorings_core import programs
-from moorings_core.moved_modules import names_moved_to
+from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_labs.disks.disk import Disk
 from moorings_labs.host import snapshotter
 from moorings_labs.image import host_images, image_archive

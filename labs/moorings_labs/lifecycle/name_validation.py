@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 
-from moorings_core.moved_modules import names_moved_to
+from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.operations.nodes.node_names import BadName
 
 LAB = re.compile(r"[a-zA-Z0-9_][a-zA-Z0-9_.-]{0,127}")

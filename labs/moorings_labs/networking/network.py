@@ -11,12 +11,12 @@ from pathlib import Path
 
 from moorings_cni.transports.underlay import send_gratuitous_arp
 from moorings_core import programs
+from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.kernel.namespaces import call_in, is_netns
 from moorings_core.kernel.rtnetlink import connect
 from moorings_core.kernel.rtnetlink.messages import delete_link
 from moorings_core.kernel.wiring import process
 from moorings_core.kernel.wiring.plan import Namespace
-from moorings_core.moved_modules import names_moved_to
 from moorings_core.ports.errors import MooringsError
 from moorings_labs.host import netns_exec
 from moorings_labs.layout import Layout, State

@@ -8,8 +8,8 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any
 
+from moorings_core.compatibility.backends import adapt
 from moorings_core.config import backends
-from moorings_core.config.released_backends import adapt
 from moorings_core.ports.backend import Component, Preflight
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig

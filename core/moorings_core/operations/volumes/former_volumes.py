@@ -6,11 +6,11 @@ import asyncio
 from contextlib import suppress
 
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUMES, VOLUME_MOVES
+from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.component_helpers.volume_moves import FORMER_OF, MOVED_AT, POLICY, annotation, forgetting, is_former
 from moorings_core.component_helpers.volume_nodes import is_stranded, stranded_advice
 from moorings_core.controllers.volumes.moves.preflight import Refused
 from moorings_core.controllers.volumes.moves.start import is_over, uses_volume
-from moorings_core.moved_modules import names_moved_to
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Key, Object

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, cast
 
-from moorings_core.moved_modules import names_moved_to
+from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.operations.swap_planning import plan_swap
 from moorings_core.operations.volumes import class_swap
 from moorings_core.ports.client import Client

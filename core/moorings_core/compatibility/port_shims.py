@@ -4,8 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import wraps
-from importlib import import_module
+from types import ModuleType
 from typing import Any
+
+
+def extend(port: ModuleType) -> None:
+    """Give a module of `ports` what release 94d2a0b had in it."""
+    match port.__name__.removeprefix("moorings_core.ports."):
+        case "cloud":
+            accept_released_order(port.LoadBalancer, 7, str, "version")
+            vars(port)["__getattr__"] = removed_types("Instance", "Route", "Disk", "Part", "CloudController", "CloudBackend")
+        case "cluster":
+            accept_released_order(port.ClusterConfig, 7, port.LabConfig, "lab", "timing")
+        case "node":
+            vars(port)["__getattr__"] = removed_types("NodeComponentFactory")
+        case "runtime":
+            accept_released_order(port.ContainerSpec, 15, bool, "stdin", "stdin_once", "tty")
 
 
 class RemovedType:
@@ -19,11 +33,13 @@ class RemovedType:
 
 
 def removed_types(*names: str) -> Callable[[str], type]:
-    """Return the `__getattr__` of a module that offers these types of `released_types`."""
+    """Return the `__getattr__` of a module that offers these types of `port_types`."""
 
     def find(name: str) -> type:
         if name in names:
-            return getattr(import_module(".released_types", __package__), name, RemovedType)
+            from . import port_types
+
+            return getattr(port_types, name, RemovedType)
         raise AttributeError(f"no such name in this module: {name!r}")
 
     return find

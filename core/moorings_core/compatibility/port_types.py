@@ -1,4 +1,4 @@
-"""Types that only backends written for release 94d2a0b use. `cloud` and `node` offer them, and import this module on first use."""
+"""Types that only backends written for release 94d2a0b use. `port_shims` adds them to `ports.cloud` and `ports.node`."""
 
 from __future__ import annotations
 
@@ -6,10 +6,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 
-from .client import Client
-from .cloud import LoadBalancer, M, Operation
-from .cluster import ClusterConfig
-from .node import NodeComponent, NodeContext
+from moorings_core.ports.client import Client
+from moorings_core.ports.cloud import LoadBalancer, M, Operation
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.node import NodeComponent, NodeContext
 
 
 @dataclass(frozen=True, slots=True)
