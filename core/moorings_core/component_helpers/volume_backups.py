@@ -6,15 +6,19 @@ A *task* is a VolumeBackup, a VolumeRestore or a RepositoryRequest. One mover po
 from __future__ import annotations
 
 import re
+from calendar import monthrange
 from typing import TypedDict
+from zoneinfo import ZoneInfo
 
 from moorings_core.ports.objects import Key, Object
+from moorings_core.values import cron
 
 GROUP = "storage.moorings.dev"
 TASK_PLURALS = {"VolumeBackup": "volumebackups", "VolumeRestore": "volumerestores", "RepositoryRequest": "repositoryrequests"}
 PENDING, PREPARING, RUNNING, COMPLETED, FAILED = "Pending", "Preparing", "Running", "Completed", "Failed"
 PERIODS = ("last", "hourly", "daily", "weekly", "monthly", "yearly")
 """The fields of a retention policy, named as the --keep-* options of `restic forget`"""
+LEAP_YEAR = 2000
 PASSWORD = "password"
 ACCESS_KEY, SECRET_KEY, SESSION_TOKEN, AUTHORITY = "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "ca.crt"
 AWS_ENDPOINT = "https://s3.amazonaws.com"
@@ -81,6 +85,19 @@ def secret_names(repository: Object) -> list[str]:
 def is_directory(url: str) -> bool:
     """Whether a repository's address is a directory of the nodes."""
     return url.startswith("/")
+
+
+def schedule_problem(spec: Object) -> str:
+    """Return what is wrong with the cron expression or time zone of a BackupSchedule, or ""."""
+    try:
+        zone, expression = cron.split_zone(spec["schedule"].strip())
+        times = cron.parse(expression)
+        ZoneInfo(zone or spec.get("timeZone") or "UTC")
+    except (ValueError, KeyError, OSError) as error:
+        return f"the schedule {spec['schedule']!r} or its time zone is not valid: {error}"
+    if not times.every and not times.either_day and all(min(times.days) > monthrange(LEAP_YEAR, month)[1] for month in times.months):
+        return f"the schedule {spec['schedule']!r} is not valid: none of its months has such a day, so it would never run"
+    return ""
 
 
 def address_problem(url: str, endpoint: str) -> str:

@@ -169,3 +169,11 @@ async def test_a_user_without_the_role_is_told_its_name(client, monkeypatch):
     monkeypatch.setattr(client, "list", refuse)
     with pytest.raises(BackupError, match=r"(?s)cannot list.*kubectl -n shop create rolebinding .* moorings:volume-backups"):
         await connect(client, "shop", Address(URL), may_create=True)
+
+
+@pytest.mark.parametrize("spec", [{"schedule": "61 * * * *"}, {"schedule": "@daily", "timeZone": "Mars/Olympus"}])
+async def test_a_bad_schedule_leaves_no_repository_secret_or_password(client, tmp_path, spec):
+    with pytest.raises(BackupError, match="is not valid"):
+        await backups.back_up(client, Key("default", "data"), Address(URL), spec, wait=False)
+    assert [(await client.list(kind, "default")).items for kind in (BACKUP_REPOSITORIES, SECRETS)] == [[], []]
+    assert not list(tmp_path.iterdir())

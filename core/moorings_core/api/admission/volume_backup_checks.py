@@ -2,14 +2,10 @@
 
 from __future__ import annotations
 
-from calendar import monthrange
-from zoneinfo import ZoneInfo
-
 from moorings_core.component_helpers import volume_backups as backups
 from moorings_core.component_helpers.volume_backups import GROUP, TASK_PLURALS
 from moorings_core.component_helpers.volume_moves import HOLD
 from moorings_core.ports.objects import Key, annotation_of
-from moorings_core.values import cron
 
 from .attributes import Attributes
 from .persistent_volume_claim_switch import CONTROLLERS
@@ -17,7 +13,6 @@ from .plugin import ClusterView, PluginStep
 
 PLUGIN = "VolumeBackups"
 REPOSITORIES = "backuprepositories"
-LEAP_YEAR = 2000
 
 
 def check_repository(cluster: ClusterView, a: Attributes) -> None:
@@ -37,15 +32,8 @@ def check_immutable(cluster: ClusterView, a: Attributes) -> None:
 
 def check_schedule(cluster: ClusterView, a: Attributes) -> None:
     """Refuse a cron expression or time zone that can't be read, and a date that never comes. Raises Forbidden."""
-    spec = a.new["spec"]
-    try:
-        zone, expression = cron.split_zone(spec["schedule"].strip())
-        times = cron.parse(expression)
-        ZoneInfo(zone or spec.get("timeZone") or "UTC")
-    except (ValueError, KeyError, OSError) as error:
-        raise a.forbidden(f"the schedule {spec['schedule']!r} or its time zone is not valid: {error}") from error
-    if not times.every and not times.either_day and all(min(times.days) > monthrange(LEAP_YEAR, month)[1] for month in times.months):
-        raise a.forbidden(f"the schedule {spec['schedule']!r} is not valid: none of its months has such a day, so it would never run")
+    if problem := backups.schedule_problem(a.new["spec"]):
+        raise a.forbidden(problem)
 
 
 def protect_password(cluster: ClusterView, a: Attributes) -> None:

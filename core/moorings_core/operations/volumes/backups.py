@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from moorings_core.client import resources
 from moorings_core.client.resources import BACKUP_SCHEDULES, BACKUP_TASKS, PERSISTENT_VOLUME_CLAIMS, VOLUME_BACKUPS, VOLUME_RESTORES
-from moorings_core.component_helpers.volume_backups import COMPLETED, PERIODS, BackupEntry, is_finished, task_owner
+from moorings_core.component_helpers.volume_backups import COMPLETED, PERIODS, BackupEntry, is_finished, schedule_problem, task_owner
 from moorings_core.component_helpers.volume_matching import size
 from moorings_core.controllers.controller_ref import reference_to
 from moorings_core.controllers.volumes.backups.schedules import backup_spec
@@ -61,6 +61,8 @@ async def back_up(client: Client, claim: Key, address: Address, spec: Object, *,
         await client.get(PERSISTENT_VOLUME_CLAIMS, claim.name, claim.namespace)
     except NotFound:
         raise BackupError(f"namespace {claim.namespace} has no claim {claim.name}: `kubectl get pvc -A` lists the claims") from None
+    if "schedule" in spec and (problem := schedule_problem(spec)):
+        raise BackupError(problem)
     start = time.time()
     repository = await connect(client, claim.namespace, address, may_create=True)
     spec = spec | {"claimName": claim.name, "repositoryName": repository["metadata"]["name"]}
