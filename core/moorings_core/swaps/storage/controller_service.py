@@ -7,6 +7,7 @@ import os
 import tempfile
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 
 from moorings_core.config.backends import BrokenBackend, registered
@@ -17,6 +18,7 @@ from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.storage import ControlledFromServer, ControllerContext
 from moorings_core.supervise import until
 
+from .backend_calls import call_backend, run_component
 from .driver_set import NodeDriver
 
 START_SECONDS = 120.0
@@ -29,7 +31,7 @@ async def with_controller(
     client: Client, config: ClusterConfig, driver: NodeDriver, directory: Path, work: Work, *, is_trial: bool = False
 ) -> None:
     """Run a driver's controller while `work` uses it. Raises what either of them fails with."""
-    backend = await asyncio.to_thread(registered, "storage", driver.backend)
+    backend = await call_backend(driver.backend, partial(registered, "storage", driver.backend))
     if not isinstance(backend, ControlledFromServer):
         raise BrokenBackend(f"the storage backend {driver.backend!r} declares controller_in_server, but has no create_controller")
     with _short_name(directory) as short:
@@ -44,7 +46,7 @@ async def with_controller(
         async def both() -> None:
             async with asyncio.TaskGroup() as tasks:
                 tasks.create_task(use())
-                await component.run()
+                await run_component(driver.backend, component.run())
                 raise BrokenBackend(f"the controller of {driver.name} has exited")
 
         await until(done, both())

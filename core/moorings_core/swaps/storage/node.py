@@ -34,6 +34,8 @@ from moorings_core.swaps.choice import PATHS, Section
 from moorings_core.swaps.directives import Directive, Stage, annotation, directive_of
 from moorings_core.swaps.follower import Assignment, SwapFollower
 
+from .backend_calls import call_backend, run_component
+
 log = get_logger(__name__)
 STABLE_SECONDS = 5.0
 """After so long a driver that had failed counts as running"""
@@ -53,6 +55,8 @@ class StorageDrivers:
         """What was registered when an instance started: the watcher takes a moment to notice that a driver has ended"""
         self._reported: str | None = None
         self._inputs: object = None
+        self._directive: Directive | None = None
+        self._checking: asyncio.Task[str] | None = None
 
     async def run(self) -> None:
         """Serve until cancelled."""
@@ -70,6 +74,7 @@ class StorageDrivers:
                         log.warning("following the storage configuration failed, retrying", error=str(error))
                         asyncio.get_running_loop().call_later(1, changed.set)
             finally:
+                self._cancel_check()
                 self._plugins.on_registered.remove(changed.set)
                 await components.keep({})
 
@@ -82,6 +87,9 @@ class StorageDrivers:
         self._predecessors = {instance: self._predecessors.get(instance, self._plugins.drivers) for instance in wanted}
         await self._report_errors()
         directive = directive_of(config_map, "storage")
+        if directive != self._directive:
+            self._directive = directive
+            self._cancel_check()
         if directive is not None and (error := await self._outcome(directive)) is not None:
             await self._follower.report(Assignment(Section("storage", directive.name), "", directive.active, None, directive), error)
 
@@ -102,7 +110,7 @@ class StorageDrivers:
         """Return why a stage has failed, "" if it is done, and None until either."""
         backend = directive.target.backend
         if directive.stage is Stage.CHECK:
-            return await asyncio.to_thread(self._refusal, backend, directive.detail)
+            return self._check_outcome(directive)
         if directive.stage is not Stage.PREPARE:
             return ""
         if is_cloud_disks(backend) and has_site_label(await self._context.client.get(NODES, self._context.name)):
@@ -115,22 +123,37 @@ class StorageDrivers:
         is_serving = driver is not None and driver is not self._predecessors[instance].get(name)
         return "" if is_serving else self._errors.get(instance) or None
 
-    def _refusal(self, backend: str, detail: Mapping[str, Any]) -> str:
+    def _check_outcome(self, directive: Directive) -> str | None:
+        """The check runs beside the loop, so that a backend that hangs delays neither the drivers nor the next swap."""
+        if self._checking is None:
+            self._checking = asyncio.create_task(self._refusal(directive.target.backend, directive.detail))
+            self._checking.add_done_callback(lambda _: self._follower.changed.set())
+        return self._checking.result() if self._checking.done() else None
+
+    def _cancel_check(self) -> None:
+        if self._checking is not None:
+            self._checking.cancel()
+            self._checking = None
+
+    async def _refusal(self, backend: str, detail: Mapping[str, Any]) -> str:
         try:
-            check("storage", backend, detail["parameters"])
-            successor: object = create("storage", backend, self._context, detail["parameters"]) if detail["reconfigures"] else None
-            if isinstance(successor, Reconfigurable):
-                successor.check_takeover()
+            await call_backend(backend, partial(self._check, backend, detail))
         except Exception as error:  # a backend's faulty check must not end the running drivers
             return reason_of(error)
         return ""
+
+    def _check(self, backend: str, detail: Mapping[str, Any]) -> None:
+        check("storage", backend, detail["parameters"])
+        successor: object = create("storage", backend, self._context, detail["parameters"]) if detail["reconfigures"] else None
+        if isinstance(successor, Reconfigurable):
+            successor.check_takeover()
 
     async def _serve(self, instance: Instance, parameters: Mapping[str, Any]) -> None:
         backend, _ = instance
         recovering = asyncio.get_running_loop().call_later(STABLE_SECONDS, self._note, instance, "")
         try:
-            await asyncio.to_thread(load, "storage", backend)  # an import may take long
-            await create("storage", backend, self._context, parameters).run()
+            await call_backend(backend, partial(load, "storage", backend))
+            await run_component(backend, create("storage", backend, self._context, parameters).run())
         except Exception as error:
             self._note(instance, reason_of(error))
             raise
