@@ -263,3 +263,11 @@ async def test_a_crash_after_any_write_changes_neither_the_switch_nor_the_rollba
             break
     assert writes > 3
     assert all(result == results[-1] != before for result in results)
+
+
+def test_every_kind_and_namespace_gets_a_trial_of_its_smallest_volume():
+    plain = trial.TrialVolume("Filesystem", ["ReadWriteOnce"], "", "default", "n1", "1Gi")
+    larger = plain._replace(size="2Gi")
+    changes = {"volume_mode": "Block", "access_modes": ["ReadWriteMany"], "attributes_class": "fast", "namespace": "other"}
+    others = [larger._replace(**{field: value}) for field, value in changes.items()]
+    assert sorted(trial.distinct([larger, plain, *others])) == sorted([plain, *others])

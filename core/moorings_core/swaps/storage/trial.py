@@ -1,9 +1,10 @@
-"""Tries the new class under another name before it replaces the old one: room for every volume, and one real volume."""
+"""Tries the new class under another name before it replaces the old one: room for every volume, and a real volume of each kind."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
 
 from moorings_core.api.bootstrap import create_missing
 from moorings_core.client.resources import (
@@ -20,6 +21,7 @@ from moorings_core.component_helpers.volume_moves import annotation
 from moorings_core.controllers.framework import View
 from moorings_core.controllers.volumes.moves.preflight import Refused
 from moorings_core.controllers.volumes.pv_claim_binder import SELECTED_NODE
+from moorings_core.ports.errors import Forbidden
 from moorings_core.ports.objects import Key, Object, key_of
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.run import SwapRun
@@ -35,32 +37,67 @@ from .swap_plan import SwapPlan
 POLL_SECONDS = 0.1
 VOLUME_SECONDS = 300.0
 """Clouds may take minutes to create and delete a disk"""
+MAX_TRIALS = 32
+"""Further namespaces get no trial of their own, because the swap's status lists the trials"""
+
+
+class TrialVolume(NamedTuple):
+    """What a move will ask for. Types of disks have least sizes, and Secrets, limits and policies differ by namespace."""
+
+    volume_mode: str
+    access_modes: Sequence[str]
+    attributes_class: str
+    namespace: str
+    node: str
+    size: str
+
+    @property
+    def kind(self) -> tuple[str, ...]:
+        """What a driver may refuse in any namespace."""
+        return self.volume_mode, self.attributes_class, *sorted(self.access_modes)
 
 
 async def try_class(run: SwapRun, plan: SwapPlan) -> None:
-    """Return when the class can take its volumes, and nothing of the trial is left. Raises SwapFailed."""
-    if "trialClaim" not in run.state:
+    """Return when the class can take its volumes, and nothing of the trials is left. Raises SwapFailed."""
+    if "trials" not in run.state:
         stale = await stale_claims(run.client, plan.change.wanted, plan.old_class)
         claims = [key_of(bound.claim) for bound in stale if bound.is_movable(returned=plan.moves_returned_volumes)]
         if claims and (planned := await _plan_moves(run, plan, claims)):
             await run.note(*(str(move._replace(spec=move_spec(run))) for move in planned))
-            await run.remember(trialClaim=_claim_like(run, min(planned, key=lambda move: size(move.plan.wanted.size))))
-    if "trialClaim" in run.state and not run.state.get("isTried"):
+            await run.remember(trials=[volume._asdict() for volume in distinct(map(_volume_of, planned))])
+    while trials := run.state.get("trials"):
         await run.extend(VOLUME_SECONDS)
-        await _provision(run, run.state["trialClaim"])
-        await run.remember(isTried=True)
+        claim = _claim_for(run, TrialVolume(**trials[0]), len(trials))
+        if run.state.get("trialClaim") != claim:
+            await _delete_claim(run)
+            await run.remember(trialClaim=claim)
+        await _provision(run, claim)
+        await run.remember(trials=trials[1:])
     await clean_up(run)
+
+
+def distinct(volumes: Iterable[TrialVolume]) -> list[TrialVolume]:
+    """Return the smallest volume of each kind, and then of each other namespace. Pure."""
+    descending = sorted(volumes, key=lambda volume: size(volume.size), reverse=True)
+    of_kinds = list({volume.kind: volume for volume in descending}.values())
+    covered = {volume.namespace for volume in of_kinds}
+    of_namespaces = {volume.namespace: volume for volume in descending if volume.namespace not in covered}
+    return [*of_kinds, *of_namespaces.values()][: max(MAX_TRIALS, len(of_kinds))]
 
 
 async def clean_up(run: SwapRun) -> None:
     """Delete the trial's claim, and then its class: the provisioner needs that to find a half-made volume."""
+    await _delete_claim(run)
+    await delete_helper(run.client, run.section.name, "next")
+    await _delete_capacities(run, f"{run.section.name}-next")
+
+
+async def _delete_claim(run: SwapRun) -> None:
     while claim := await _own_claim(run):
         await run.waiting_for(f"the deletion of the trial claim {key_of(claim)}")
         await delete_exactly(run.client, PERSISTENT_VOLUME_CLAIMS, claim)
         await asyncio.sleep(POLL_SECONDS)
     await await_deletions(run.client, f"{run.section.name}-next")
-    await delete_helper(run.client, run.section.name, "next")
-    await _delete_capacities(run, f"{run.section.name}-next")
 
 
 async def _delete_capacities(run: SwapRun, name: str) -> None:
@@ -99,27 +136,52 @@ async def _view_with_capacities(run: SwapRun, trial: Object) -> View:
         await asyncio.sleep(POLL_SECONDS)
 
 
-def _claim_like(run: SwapRun, move: moves.PlannedMove) -> Object:
-    """Ask for what a move will ask for, in its namespace: types of disks have least sizes, and classes name secrets by namespace."""
+def _volume_of(move: moves.PlannedMove) -> TrialVolume:
+    return TrialVolume(
+        volume_mode=move.claim["spec"].get("volumeMode", "Filesystem"),
+        access_modes=list(move.plan.wanted.access_modes),
+        attributes_class=move.claim["spec"].get("volumeAttributesClassName") or "",
+        namespace=key_of(move.claim).namespace,
+        node=move.plan.target_node,
+        size=move.plan.wanted.size,
+    )
+
+
+def _claim_for(run: SwapRun, volume: TrialVolume, number: int) -> Object:
     owner = {"apiVersion": BACKEND_SWAPS.api_version, "kind": BACKEND_SWAPS.kind, "name": run.name, "uid": run.uid}
     metadata = {
-        "name": f"swap-{run.uid[:13]}-trial",
-        "namespace": move.claim["metadata"]["namespace"],
-        "annotations": {SELECTED_NODE: move.plan.target_node},
+        "name": f"swap-{run.uid[:13]}-trial-{number}",
+        "namespace": volume.namespace,
+        "annotations": {SELECTED_NODE: volume.node},
         "ownerReferences": [owner],
     }
     spec = {
-        "storageClassName": move.spec["storageClassName"],
-        "accessModes": list(move.plan.wanted.access_modes),
-        "volumeMode": move.claim["spec"].get("volumeMode", "Filesystem"),
-        "resources": {"requests": {"storage": move.plan.wanted.size}},
+        "storageClassName": f"{run.section.name}-next",
+        "accessModes": volume.access_modes,
+        "volumeMode": volume.volume_mode,
+        "resources": {"requests": {"storage": volume.size}},
     }
+    if volume.attributes_class:
+        spec["volumeAttributesClassName"] = volume.attributes_class
     return {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata, "spec": spec}
 
 
+async def _create_claim(run: SwapRun, wanted: Object) -> None:
+    """A quota still counts the previous trial's claim until its controller has seen the deletion."""
+    while True:
+        try:
+            return await create_missing(run.client, [(PERSISTENT_VOLUME_CLAIMS, wanted)])
+        except Forbidden as error:
+            if "exceeded quota" not in str(error):
+                raise
+            await run.waiting_for(f"room for the trial claim {key_of(wanted)}: {error}")
+        await asyncio.sleep(POLL_SECONDS)
+
+
 async def _provision(run: SwapRun, wanted: Object) -> None:
-    await create_missing(run.client, [(PERSISTENT_VOLUME_CLAIMS, wanted)])
-    subject = f"a trial volume on {annotation(wanted, SELECTED_NODE)}"
+    await _create_claim(run, wanted)
+    modes = ", ".join([wanted["spec"]["volumeMode"], *wanted["spec"]["accessModes"]])
+    subject = f"a trial volume on {annotation(wanted, SELECTED_NODE)} ({modes}, namespace {key_of(wanted).namespace})"
     while claim := await _own_claim(run):
         if (claim.get("status") or {}).get("phase") == "Bound":
             return
