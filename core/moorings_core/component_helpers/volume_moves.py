@@ -32,6 +32,12 @@ SWAP = "storage.moorings.dev/swap"
 """Label of the moves of a BackendSwap, and annotation of the volumes that they leave: its uid, with `-back` in a rollback"""
 ANY_SECTOR_SIZE = "storage.moorings.dev/allow-sector-size-change"
 """Annotation of a VolumeMove: with `true`, a raw block volume may get another logical sector size"""
+GROUP = "storage.moorings.dev/move-group"
+"""Annotation of the VolumeMoves of a namespace that pause their pods together: a name, a slash, and their number"""
+GROUP_STALLED_AT = "storage.moorings.dev/group-stalled-at"
+"""Annotation of a VolumeMove: since when another move of its group does not copy"""
+MAX_GROUP = 16
+"""Each move of a group runs a copier process on the same node"""
 
 
 annotation = annotation_of

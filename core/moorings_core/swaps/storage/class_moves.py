@@ -7,16 +7,17 @@ import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 
 from moorings_core.client.informer import Informer
-from moorings_core.client.resources import VOLUME_MOVES
-from moorings_core.component_helpers.volume_moves import COPYING, FAILED, PENDING, RESUMING, SWAP, annotation, phase_of
+from moorings_core.client.resources import PODS, VOLUME_MOVES
+from moorings_core.component_helpers.volume_moves import COPYING, FAILED, GROUP, PENDING, RESUMING, SWAP, annotation, phase_of
 from moorings_core.controllers import timestamps
 from moorings_core.controllers.volumes.moves.start import is_over
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.losses import Waiver
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, name_of, uid_of
 from moorings_core.swaps.run import SwapRun
 
 from . import moves
+from .claim_groups import claim_groups
 from .class_objects import delete_exactly
 from .cluster_view import listed
 from .drift import BoundClaim, annotate_volume
@@ -82,31 +83,38 @@ class ClassMoves:
 
     async def _start(self, claims: Sequence[BoundClaim], former: Mapping[str, str]) -> list[Object]:
         """Return the moves to wait for, among them those that others have started for these claims."""
-        keys = {key_of(bound.claim) for bound in claims}
+        by_key = {key_of(bound.claim): bound for bound in claims}
         every = sorted(await listed(self._client, VOLUME_MOVES), key=timestamps.created)
-        running = {claim_of(move): move for move in every if not is_over(move) and (self._is_own(move) or claim_of(move) in keys)}
-        last = next(reversed(running.values()), None)
-        for claim, volume in claims:
-            key = key_of(claim)
-            if annotation(volume, SWAP) == self._mark:
-                last = running.get(key, last)
-                continue
-            if key not in running:
-                spec = move_spec(self._run) | {"claimName": key.name}
-                if claim["metadata"]["uid"] in former:
-                    del spec["storageClassName"]
-                    spec["volumeName"] = former[claim["metadata"]["uid"]]
-                try:
-                    running[key] = await moves.create_one(self._client, claim, spec, last, {"labels": {SWAP: self._mark}})
-                except ApiError as error:
-                    if not (error.is_namespace_terminating or _is_namespace_gone(error)):
-                        raise
-                    self._ending_namespaces.add(key.namespace)
-                    continue
-            if self._is_own(running[key]):
-                last = running[key]
-                await annotate_volume(self._client, volume, {SWAP: self._mark})
+        running = {claim_of(move): move for move in every if not is_over(move) and (self._is_own(move) or claim_of(move) in by_key)}
+        own = {key for key, move in running.items() if self._is_own(move) and key in by_key}
+        untried = {key for key, bound in by_key.items() if key not in running and annotation(bound.volume, SWAP) != self._mark}
+        pods = await listed(self._client, PODS) if untried else ()
+        last = next((move for key, move in reversed(running.items()) if key not in own), None)
+        for group in claim_groups(own | untried, pods):
+            before = last
+            for key in group:
+                move = running.get(key) or await self._create(by_key[key].claim, former, before, group)
+                if move is not None:
+                    running[key] = last = move
+                    await annotate_volume(self._client, by_key[key].volume, {SWAP: self._mark})
         return list(running.values())
+
+    async def _create(self, claim: Object, former: Mapping[str, str], after: Object | None, group: Sequence[Key]) -> Object | None:
+        """Return a new move; None if the claim's namespace is being deleted."""
+        spec = move_spec(self._run) | {"claimName": name_of(claim)}
+        if uid_of(claim) in former:
+            del spec["storageClassName"]
+            spec["volumeName"] = former[uid_of(claim)]
+        metadata = {"labels": {SWAP: self._mark}}
+        if len(group) > 1:
+            metadata["annotations"] = {GROUP: f"{self._mark}-{group[0].name}/{len(group)}"}
+        try:
+            return await moves.create_one(self._client, claim, spec, after, metadata)
+        except ApiError as error:
+            if not (error.is_namespace_terminating or _is_namespace_gone(error)):
+                raise
+            self._ending_namespaces.add(key_of(claim).namespace)
+            return None
 
     def _is_own(self, move: Object) -> bool:
         return (move["metadata"].get("labels") or {}).get(SWAP) == self._mark

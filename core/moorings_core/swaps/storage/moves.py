@@ -20,6 +20,8 @@ from moorings_core.controllers.volumes.moves.state import users_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Key, Object, key_of
 
+from .claim_groups import claim_groups
+
 UNCHANGED = "nothing was changed:"
 
 
@@ -78,7 +80,11 @@ def plan(view: View, claims: Sequence[Key], spec: Object) -> list[PlannedMove]:
 
 def budget_warnings(view: View, claims: Sequence[Key]) -> list[str]:
     """Return a warning for each claim whose pods a PodDisruptionBudget does not allow to be held at present."""
-    return [f"warning: the move of {key} {reason}" for key in claims if (reason := budgets.obstacle(view, users(view, key)))]
+    warnings = []
+    for group in claim_groups(claims, view.all(PODS)):
+        if reason := budgets.obstacle(view, [pod for key in group for pod in users(view, key)]):
+            warnings += [f"warning: the move of {key} {reason}" for key in group]
+    return warnings
 
 
 async def require_schedulable(client: Client, moves: Sequence[PlannedMove]) -> None:

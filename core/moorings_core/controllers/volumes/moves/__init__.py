@@ -1,6 +1,6 @@
 """VolumeMoves: a claim gets another volume with its data, and keeps its name, uid and spec but for volumeName. All of it is pure.
 
-    Pending       `preflight` and `placement` say whether and where; moves of one workload take turns
+    Pending       `preflight` and `placement` say whether and where; moves of one workload take turns, except within `groups`
     Provisioning  a claim of the move gets the new volume; `snapshot` makes a frozen source where the driver can
     Copying       mover pods (`objects`) have the volumes on their nodes, whose agents copy in rounds (`volume_mover`)
     Holding       `budgets` allow it, the claim is annotated so that no container starts, the agent stops the pods and copies the rest

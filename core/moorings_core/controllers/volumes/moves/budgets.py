@@ -6,17 +6,25 @@ status.disruptedPods after two minutes.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from moorings_core.client.resources import POD_DISRUPTION_BUDGETS
 from moorings_core.controllers import pods, timestamps, writes
 from moorings_core.controllers.framework import Intent, View
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, key_of, labels_of, name_of
 from moorings_core.scheme.selectors import from_label_selector
 
+from . import groups
 from .state import MoveState
 
 RENEW_SECONDS = 60.0
+BY_LABEL = "label of move"
+
+
+def required_label(budget: Object) -> Iterable[str]:
+    """Index function: the namespace and one label that a budget's pods must have, or the namespace alone."""
+    labels = (budget["spec"].get("selector") or {}).get("matchLabels") or {}
+    return [f"{key_of(budget).namespace}/{name}={value}" for name, value in labels.items()][:1] or [key_of(budget).namespace]
 
 
 def obstacle(view: View, users: Sequence[Object]) -> str:
@@ -45,8 +53,9 @@ def take(state: MoveState, users: Sequence[Object]) -> list[Intent]:
 
 
 def give_back(state: MoveState) -> list[Intent]:
-    """Let the pods count by their readiness again."""
+    """Let the pods count by their readiness again, unless another move of the group still holds them."""
     intents, names = [], {pod["metadata"]["name"] for pod in state.users if not pods.is_terminating(pod)}
+    names -= {name_of(pod) for partner in groups.partners(state) if partner.hold for pod in partner.users}
     for budget in state.view.within(POD_DISRUPTION_BUDGETS, state.namespace):
         if names & _disrupted(budget).keys():
             left = {name: when for name, when in _disrupted(budget).items() if name not in names}
@@ -56,11 +65,14 @@ def give_back(state: MoveState) -> list[Intent]:
 
 def _selecting(view: View, users: Sequence[Object]) -> Iterator[tuple[Object, set[str]]]:
     """Yield each budget with the names of the healthy pods that count for it."""
-    healthy = [pod["metadata"] for pod in users if pods.is_ready(pod) and not pods.is_terminating(pod)]
-    for budget in view.within(POD_DISRUPTION_BUDGETS, healthy[0]["namespace"]) if healthy else ():
-        if budget["spec"].get("selector") is not None:
-            selector = from_label_selector(budget["spec"]["selector"])
-            yield budget, {pod["name"] for pod in healthy if selector.matches(pod.get("labels") or {})}
+    healthy = [pod for pod in users if pods.is_ready(pod) and not pods.is_terminating(pod)]
+    keys = {key_of(pod).namespace for pod in healthy}
+    keys |= {f"{key_of(pod).namespace}/{name}={value}" for pod in healthy for name, value in labels_of(pod).items()}
+    for key in sorted(keys):
+        for budget in view.by_index(POD_DISRUPTION_BUDGETS, BY_LABEL, key):
+            if budget["spec"].get("selector") is not None:
+                selector = from_label_selector(budget["spec"]["selector"])
+                yield budget, {name_of(pod) for pod in healthy if selector.matches(labels_of(pod))}
 
 
 def _disrupted(budget: Object) -> dict[str, str]:

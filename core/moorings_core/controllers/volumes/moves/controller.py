@@ -18,7 +18,7 @@ from moorings_core.controllers.volumes.mover_objects import BY_CLAIM, BY_MOVE, m
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Object, Resource, key_of
 
-from . import budgets, cleanup, hold, placement, start, switch
+from . import budgets, cleanup, groups, hold, placement, start, switch
 from .objects import SNAPSHOT
 from .start import FINALIZER, is_over
 from .state import NEW, MoveState
@@ -41,12 +41,13 @@ class VolumeMoveController:
             Watch(PERSISTENT_VOLUMES, _of_volume),
             Watch(PODS, _of_pod, {BY_CLAIM: claim_keys, BY_MOVE: made_by}),
             Watch(resources.CSI_STORAGE_CAPACITIES, _nothing, {placement.BY_CLASS: placement.class_of_capacity}),
-            *(Watch(resource, _nothing) for resource in (*quiet, resources.VOLUME_ATTRIBUTES_CLASSES, resources.POD_DISRUPTION_BUDGETS)),
+            Watch(resources.POD_DISRUPTION_BUDGETS, _nothing, {budgets.BY_LABEL: budgets.required_label}),
+            *(Watch(resource, _nothing) for resource in (*quiet, resources.VOLUME_ATTRIBUTES_CLASSES)),
         )
 
     def adopt(self, resource: Resource) -> Watch | None:
         """Watch VolumeMoves."""
-        indexes = {OF_CLAIM: _moved_claim, AFTER: _after, start.BY_WORKLOAD: start.workloads_of}
+        indexes = {OF_CLAIM: _moved_claim, AFTER: _after, start.BY_WORKLOAD: start.workloads_of, groups.BY_GROUP: groups.group_of}
         return Watch(resource, _of_move, indexes) if resource == VOLUME_MOVES else None
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
@@ -68,6 +69,8 @@ def _advance(state: MoveState, phase: str) -> Result:
     source, target = state.volume("source"), state.volume("target")
     if state.claim is None or pods.is_terminating(state.claim) or source is None:
         return state.fail("the claim or its volume was deleted")
+    if phase in (moves.PROVISIONING, moves.COPYING) and (intents := groups.track_stall(state)):
+        return state.do(intents)
     if phase == moves.PROVISIONING:
         return start.provisioning(state, source)
     new = state.own_claim(NEW)
@@ -168,6 +171,14 @@ def _of_move(view: View, old: Object | None, new: Object | None) -> Iterable[Wor
     yield key
     if new is None or is_over(new):
         yield from map(key_of, view.by_index(VOLUME_MOVES, AFTER, "/".join(key)))
+    if _step_of(old) != _step_of(new):
+        for group in groups.group_of(new or old or {}):
+            yield from map(key_of, view.by_index(VOLUME_MOVES, groups.BY_GROUP, group))
+
+
+def _step_of(move: Object | None) -> tuple[str, str] | None:
+    """A copier's reports of its progress wake no partner."""
+    return None if move is None else (phase_of(move), (move.get("status") or {}).get("message", ""))
 
 
 def _moves_of(view: View, obj: Object, claims: Iterable[str]) -> Iterable[WorkKey]:

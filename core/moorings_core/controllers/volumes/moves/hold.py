@@ -13,9 +13,9 @@ from moorings_core.controllers import pods
 from moorings_core.controllers.framework import Intent, LiveRead, Result
 from moorings_core.ports.client import ObjectList
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, is_deleting, uid_of
 
-from . import budgets
+from . import budgets, groups
 from .cleanup import drop_snapshot_claim
 from .objects import sides, sync_movers
 from .placement import check_relocation
@@ -36,12 +36,22 @@ def copying(state: MoveState, target: Object) -> Result:
         return _again(state, "", sender=None, receiver=None, snapshot=unused, **sides(state, nodes.pop()))
     if intents := [*sync_movers(state), *([] if state.side("snapshot").get("volume") else drop_snapshot_claim(state))]:
         return state.do(intents)
-    if why := _not_copied(state) or _not_holdable(state, state.users, target):
+    return _hold_when_ready(state, target)
+
+
+def _hold_when_ready(state: MoveState, target: Object) -> Result:
+    assert state.claim is not None
+    partners = groups.awaited(state)
+    if why := _not_copied(state) or _partner_not_copied(partners) or _group_not_holdable([state, *partners]):
         return _again(state, why) if state.hold else state.wait(why)
-    if intents := budgets.take(state, state.users):
+    if intents := budgets.take(state, _users_of_all([state, *partners])):
         return state.do(intents)
+    if partners and _count_ready(state.users) > state.status.get("readyPods", 0):  # a partner may stop them first
+        return state.update(readyPods=_count_ready(state.users))
     if not state.hold:
         return state.do([patch(PERSISTENT_VOLUME_CLAIMS, state.claim, {"metadata": {"annotations": {HOLD: state.token}}})])
+    if any(partner.hold != partner.token for partner in partners):
+        return state.wait("waits until the pods' other claims are held")
     return _begin_hold(state, target)
 
 
@@ -61,9 +71,8 @@ def holding(state: MoveState) -> Result:
 
 def waits_for_pods(state: MoveState) -> bool:
     """Whether a move has made its copy but may not stop the pods, which can last indefinitely."""
-    target = state.volume("target")
     is_copied = phase_of(state.move) == COPYING and not _not_copied(state)
-    return is_copied and target is not None and bool(_not_holdable(state, state.users, target))
+    return is_copied and bool(_group_not_holdable([state, *groups.awaited(state)]))
 
 
 def release(state: MoveState) -> list[Intent]:
@@ -93,12 +102,35 @@ def _begin_hold(state: MoveState, target: Object) -> Result:
     users = users_of(pod for pod in answer.items if state.spec["claimName"] in claims(pod))
     if (why := _not_holdable(state, users, target)) or budgets.take(state, users):
         return _again(state, why)
-    ready = sum(pods.is_ready(pod) and not pods.is_terminating(pod) for pod in users)
+    ready = max(_count_ready(users), state.status.get("readyPods", 0))
     if state.spec.get("discardChanges") and not users:
         return state.update(phase=SWITCHING, message="", readyPods=0)
     names = ", ".join(pod["metadata"]["name"] for pod in users[:5])
     said = f"holds {names} for the final comparison" if users else "makes the final comparison"
     return state.update(phase=HOLDING, message=said, readyPods=ready, session=state.side("sender").get("session"))
+
+
+def _count_ready(users: Sequence[Object]) -> int:
+    return sum(pods.is_ready(pod) and not pods.is_terminating(pod) for pod in users)
+
+
+def _users_of_all(group: Sequence[MoveState]) -> list[Object]:
+    return list({uid_of(pod): pod for member in group for pod in member.users}.values())
+
+
+def _partner_not_copied(partners: Sequence[MoveState]) -> str:
+    for partner in partners:
+        if phase_of(partner.move) != COPYING or is_deleting(partner.move) or _not_copied(partner):
+            return f"waits for the copy of {partner.spec['claimName']}, so that the pods are paused once"
+    return ""
+
+
+def _group_not_holdable(group: Sequence[MoveState]) -> str:
+    for member in group:
+        target = member.volume("target")
+        if target is not None and (why := _not_holdable(member, member.users, target)):
+            return why
+    return budgets.obstacle(group[0].view, _users_of_all(group))
 
 
 def _not_copied(state: MoveState) -> str:

@@ -170,7 +170,9 @@ def _with_room(
     enough = [each for each in capacities if _free(each, taken) >= size(wanted.size)]
     if found := next(_placed(preferred, enough), None):
         return found[0], name_of(found[1])
-    free = max((_free(each, taken) for _, each in _placed(preferred[:1], capacities)), default=0)
+    free = max((_free(each, taken) for _, each in _placed(preferred[:1], capacities)), default=None)
+    if free is None:
+        raise Refused(f"{wanted.driver} has not yet reported the capacity of class {name} on {name_of(preferred[0])}")
     other = next(_placed(others, enough), None)
     helps = f"--node {name_of(other[0])} has room" if other else "`moorings volume forget` frees old volumes, or choose another class"
     has = render(Fraction(free >> 20 << 20), binary=True)

@@ -15,6 +15,7 @@ from moorings_core.ports.client import Create, ObjectList
 from moorings_core.ports.errors import AlreadyExists, ApiError
 from moorings_core.ports.objects import Object
 
+from . import groups
 from .objects import SNAPSHOT, create_claim, metadata
 from .preflight import driver_of
 from .state import MoveState
@@ -26,6 +27,8 @@ UNANSWERED_SECONDS, LOOK_SECONDS = 15.0, 0.2
 
 def prepare(state: MoveState, source: Object) -> Result:
     """Do the next step towards status.snapshot."""
+    if groups.partners(state):
+        return _unused(state, "it could take the room, quota or attachment that another move of the group needs")
     classes = [each for each in state.view.all(STORAGE_CLASSES) if each["provisioner"] == driver_of(source)]
     storage_class = restoring_class(source, classes)
     if not state.users or storage_class is None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from moorings_core.client.resources import PERSISTENT_VOLUMES, VOLUME_MOVES
 from moorings_core.component_helpers.storage_class import class_of
@@ -24,9 +24,9 @@ from moorings_core.controllers import timestamps, writes
 from moorings_core.controllers.controller_ref import controller_of
 from moorings_core.controllers.framework import Result, View
 from moorings_core.controllers.volumes.pv_claim_binder import SELECTED_NODE
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, uid_of
 
-from . import hold, snapshot
+from . import groups, hold, snapshot
 from .objects import create_claim, sides
 from .placement import name_of, plan_move
 from .preflight import Refused
@@ -58,6 +58,10 @@ def pending(state: MoveState) -> Result:
             return Result(waiting.intents)
         if not _is_held_up(before, state):
             return waiting
+    if intents := groups.track_stall(state):
+        return state.do(intents)
+    if groups.awaits_members(state):
+        return state.wait("waits until the moves of the pods' other claims are created")
     try:
         plan = plan_move(state.spec, state.claim, state.users, state.view, {})
     except Refused as refusal:
@@ -66,7 +70,7 @@ def pending(state: MoveState) -> Result:
     workloads = sorted({state.claim["metadata"]["uid"], *map(_workload, state.users)})
     if state.status.get("workloads") != workloads:  # a step of its own: two moves that begin together see each other
         return state.update(phase=PENDING, workloads=workloads)
-    if rival := _rival(state, workloads):
+    if rival := _rival(state, workloads, groups.partners(state) if plan.source_node == plan.target_node else ()):
         return state.wait(f"waits for the move of {rival['spec']['claimName']}: the pods of a workload are held one at a time")
     if FINALIZER not in (state.move["metadata"].get("finalizers") or ()):
         return state.do([writes.with_finalizer(VOLUME_MOVES, state.move, FINALIZER)])
@@ -160,8 +164,14 @@ def _workload(pod: Object) -> str:
     return f"{pod['metadata']['namespace']}/{owner['kind']}/{owner['name'].removesuffix(f'-{template}')}"
 
 
-def _rival(state: MoveState, workloads: Iterable[str]) -> Object | None:
-    """Return another move of the same claim or workload that has begun, or is older."""
-    others = (move for key in workloads for move in state.view.by_index(VOLUME_MOVES, BY_WORKLOAD, key))
+def _rival(state: MoveState, workloads: Iterable[str], partners: Sequence[MoveState]) -> Object | None:
+    """Return a move of the same claim or workload that has begun, or is older and does not wait for a partner of this one."""
+    begun = {partner.uid: partner.move for partner in partners if phase_of(partner.move) != PENDING}
+    taken = {key for move in begun.values() for key in workloads_of(move)}
     own = timestamps.created(state.move)
-    return next((move for move in others if phase_of(move) != PENDING or timestamps.created(move) < own), None)
+    for key in workloads:
+        for move in state.view.by_index(VOLUME_MOVES, BY_WORKLOAD, key):
+            is_ahead = phase_of(move) != PENDING or (key not in taken and timestamps.created(move) < own)
+            if is_ahead and uid_of(move) not in begun:
+                return move
+    return None
