@@ -9,7 +9,6 @@ from __future__ import annotations
 import json
 import random
 from collections.abc import Iterator, Mapping
-from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
@@ -96,12 +95,15 @@ class CentralProvisioner(Provisioner):
         """Select a node for a claim that waits for no pod: at random, so that the next attempt may get another zone."""
         if not _is_immediate(storage_class) or not is_to_be_made(claim, storage_class):
             return None
-        with suppress(SourceNotReady):
-            if places := await self._places_with_source(claim, storage_class, driver):
-                await self._annotate(claim, {SELECTED_NODE: random.choice(places)[0]})
-                return None
-            text = f"no node with {driver.name} is in a topology that the class and the claim's source allow"
-            self._events.event(claim, "Warning", "ProvisioningFailed", text, every=60)
+        try:
+            places = await self._places_with_source(claim, storage_class, driver)
+        except SourceNotReady as error:
+            return self._wait_for_source(claim, error)
+        if places:
+            await self._annotate(claim, {SELECTED_NODE: random.choice(places)[0]})
+            return None
+        text = f"no node with {driver.name} is in a topology that the class and the claim's source allow"
+        self._events.event(claim, "Warning", "ProvisioningFailed", text, every=60)
         return wait_for(claim)
 
     async def _unmake(self, claim: Object, storage_class: Object, driver: Driver) -> None:

@@ -9,11 +9,17 @@ from __future__ import annotations
 import json
 from datetime import UTC, datetime
 
-from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, VOLUME_SNAPSHOT_CONTENTS, VOLUME_SNAPSHOTS
+from moorings_core.client.resources import (
+    PERSISTENT_VOLUME_CLAIMS,
+    PERSISTENT_VOLUMES,
+    STORAGE_CLASSES,
+    VOLUME_SNAPSHOT_CONTENTS,
+    VOLUME_SNAPSHOTS,
+)
 from moorings_core.kubelet.csi.driver_registration import Driver
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 from moorings_core.protos import csi_pb2 as csi
 
 from .driver_assignment import is_reachable
@@ -26,6 +32,10 @@ WAIT_FIRST, WAIT_MOST = 1.0, 30.0
 
 class SourceNotReady(MooringsError):
     """The snapshot or claim is not there yet, or not ready; the text goes into the claim's event."""
+
+
+class ForeignSnapshot(SourceNotReady):
+    """The snapshot belongs to another driver than the claim's class, so waiting does not help."""
 
 
 class DataSources:
@@ -47,7 +57,7 @@ class DataSources:
             source = csi.VolumeContentSource.VolumeSource(volume_id=volume["spec"]["csi"]["volumeHandle"])
             return csi.VolumeContentSource(volume=source)
         if reference["kind"] == "VolumeSnapshot":
-            content = await self._snapshot(claim, reference["name"])
+            content = await self._snapshot(claim, reference["name"], driver)
             handle = content["status"]["snapshotHandle"]
             return csi.VolumeContentSource(snapshot=csi.VolumeContentSource.SnapshotSource(snapshot_id=handle))
         raise SourceNotReady(f"data source of kind {reference['kind']!r} is handled by another populator")
@@ -63,7 +73,7 @@ class DataSources:
         if reference["kind"] == "PersistentVolumeClaim":
             return is_reachable(await self._volume(claim, reference["name"]), driver.topology)
         if reference["kind"] == "VolumeSnapshot":
-            return await self._has_snapshot(await self._snapshot(claim, reference["name"]), driver)
+            return await self._has_snapshot(await self._snapshot(claim, reference["name"], driver), driver)
         return False
 
     async def say_where(self, claim: Object, driver: Driver) -> None:
@@ -81,7 +91,7 @@ class DataSources:
         except NotFound as error:
             raise SourceNotReady(str(error)) from error
 
-    async def _snapshot(self, claim: Object, name: str) -> Object:
+    async def _snapshot(self, claim: Object, name: str, driver: Driver) -> Object:
         try:
             snapshot = await self._client.get(VOLUME_SNAPSHOTS, name, claim["metadata"]["namespace"])
             status = snapshot.get("status") or {}
@@ -92,11 +102,19 @@ class DataSources:
             raise SourceNotReady(str(error)) from error
         if content["spec"]["volumeSnapshotRef"].get("uid") != snapshot["metadata"]["uid"]:
             raise SourceNotReady(f"the content of volume snapshot {name!r} belongs to another")
+        if (owner := content["spec"]["driver"]) != driver.name:
+            raise ForeignSnapshot(f"volume snapshot {name!r} belongs to {owner}, not to {driver.name}: {await self._class_advice(owner)}")
         return content
 
+    async def _class_advice(self, driver: str) -> str:
+        classes = (await self._client.list(STORAGE_CLASSES)).items
+        if names := [name_of(storage_class) for storage_class in classes if storage_class["provisioner"] == driver]:
+            return f"create the claim again with storageClassName {' or '.join(names[:5])}"
+        return "add a StorageClass with that provisioner, and create the claim again with it"
+
     async def _has_snapshot(self, content: Object, driver: Driver) -> bool:
-        if content["spec"]["driver"] != driver.name or "LIST_SNAPSHOTS" not in driver.controller:
-            return bool(content["spec"]["driver"] == driver.name)
+        if "LIST_SNAPSHOTS" not in driver.controller:
+            return True
         found = await driver.client.call("ListSnapshots", snapshot_id=content["status"]["snapshotHandle"])
         return bool(found.entries)
 

@@ -28,7 +28,7 @@ from moorings_core.ports.objects import Key, Object, key_of
 
 from . import class_parameters
 from .create_volume import create_volume_request, persistent_volume, secret_references
-from .data_sources import SELECTED_NODE, DataSources, SourceNotReady, chosen_node, is_sought, wait_for
+from .data_sources import SELECTED_NODE, DataSources, ForeignSnapshot, SourceNotReady, chosen_node, is_sought, wait_for
 from .driver_assignment import Assignment
 from .finalizers import has, set_finalizers, without
 from .retry_triggers import is_retry_triggered
@@ -169,13 +169,18 @@ class Provisioner:
             return None
         try:
             here = await self._sources.is_here(claim, driver)
-        except SourceNotReady:
-            return wait_for(claim)
+        except SourceNotReady as error:
+            return self._wait_for_source(claim, error)
         if here and immediate:
             await self._take(claim)
         elif here:
             await self._sources.say_where(claim, driver)
         return None
+
+    def _wait_for_source(self, claim: Object, error: SourceNotReady) -> float:
+        if isinstance(error, ForeignSnapshot):
+            self._events.event(claim, "Warning", "ProvisioningFailed", str(error))
+        return wait_for(claim)
 
     async def _request(self, claim: Object, storage_class: Object, driver: Driver) -> dict[str, Any]:
         """Return the fields of CreateVolume. Raises SourceNotReady, ApiError."""

@@ -11,8 +11,10 @@ IMAGE = "moorings.dev/busybox:1"
 FILE = """
 trap 'usleep {ending}; while [ -e /acks/stay ]; do usleep 30000; done; exit 0' TERM
 touch /data/log; n=$(wc -l < /data/log)
-while n=$((n + 1)); do echo $n >> /data/log && sync /data/log && echo $n >> /acks/$HOSTNAME || exit 1; usleep 30000; done
+while n=$((n + 1)); do {append} && echo $n >> /acks/$HOSTNAME || exit 1; usleep 30000; done
 """
+APPEND = "echo $n >> /data/log && sync /data/log"
+APPEND_TWICE = "echo $n | tee -a /wal/log >> /data/log && sync /data/log /wal/log"
 DEVICE = """
 trap 'exit 0' TERM
 n=$(dd if=/dev/data bs=4096 count=1 2>/dev/null | tr -d '\\0'); n=${{n:-0}}
@@ -38,16 +40,18 @@ class Writers:
         """While this file exists, a writer of a file that is told to end uses its grace period."""
         return self.acks / "stay"
 
-    def start(self, storage_class="local", *, replicas=1, mode="ReadWriteOnce", block=False, node="", ending=0, size="32Mi"):
-        self.manifest = self._manifest(storage_class, replicas, mode, block, node, ending, size)
+    def start(self, storage_class="local", *, replicas=1, mode="ReadWriteOnce", block=False, node="", ending=0, size="32Mi", wal=False):
+        """wal: each pod also has a claim `wal-db-N`, to which a writer of a file copies its records."""
+        self.manifest = self._manifest(storage_class, replicas, mode, block, node, ending, size, wal)
         self.lab.apply(self.manifest, self.namespace)
         for number in range(replicas):
             self.goes_on(f"db-{number}")
             self.lab.wait_ready(f"db-{number}", namespace=self.namespace)  # a move awaits only pods that it has seen Ready
         return self
 
-    def _manifest(self, storage_class, replicas, mode, block, node, ending, size):
-        main = {"name": "main", "image": IMAGE, "command": ["sh", "-c", (DEVICE if block else FILE).format(ending=ending)]}
+    def _manifest(self, storage_class, replicas, mode, block, node, ending, size, wal=False):
+        append = APPEND_TWICE if wal else APPEND
+        main = {"name": "main", "image": IMAGE, "command": ["sh", "-c", (DEVICE if block else FILE).format(ending=ending, append=append)]}
         main["volumeMounts"] = [{"name": "acks", "mountPath": "/acks"}] + [{"name": "data", "mountPath": "/data", "subPath": "db"}] * (
             not block
         )
@@ -66,6 +70,10 @@ class Writers:
             "template": {"metadata": {"labels": {"app": "db"}}, "spec": pod},
             "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}],
         }
+        if wal:
+            main["volumeMounts"].append({"name": "wal", "mountPath": "/wal"})
+            small = claim | {"volumeMode": "Filesystem", "resources": {"requests": {"storage": "32Mi"}}}
+            spec["volumeClaimTemplates"].append({"metadata": {"name": "wal"}, "spec": small})
         return yaml.safe_dump({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "db"}, "spec": spec})
 
     def acknowledged(self, pod="db-0"):
@@ -79,10 +87,10 @@ class Writers:
         numbers = self.acknowledged(pod)
         assert numbers == sorted(set(numbers)), "a write was acknowledged twice"
 
-    def has_every_record(self, pod="db-0"):
+    def has_every_record(self, pod="db-0", file="/data/log"):
         self.goes_on(pod)
         last = self.acknowledged(pod)[-1]
-        records = self.lab.wait_for("its log", lambda: self.lab.exec(pod, "cat", "/data/log", namespace=self.namespace).stdout.split())
+        records = self.lab.wait_for("its log", lambda: self.lab.exec(pod, "cat", file, namespace=self.namespace).stdout.split())
         return records[:last] == [str(number) for number in range(1, last + 1)]
 
     def get(self, *words):

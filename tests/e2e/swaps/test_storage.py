@@ -12,7 +12,7 @@ from moorings_core.client.resources import BACKEND_SWAPS
 from moorings_core.component_helpers.storage_class import MADE_WITH
 from moorings_core.operations.admin_client import connected
 from moorings_core.ports.cluster import StorageConfig
-from moorings_core.swaps.requests import create_swap, run_swap, watch_swap
+from moorings_core.swaps.requests import SwapRefused, create_swap, run_swap, watch_swap
 from moorings_core.swaps.run import NO_READY_NODE
 from moorings_core.swaps.storage.drift import differences
 from moorings_labs import pytest_plugin
@@ -31,6 +31,36 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: {name: strict}
 spec: {minAvailable: 1, selector: {matchLabels: {statefulset.kubernetes.io/pod-name: %s}}}
+"""
+SNAPSHOT = """
+apiVersion: snapshot.storage.k8s.io/v1
+kind: VolumeSnapshotClass
+metadata: {name: nightly}
+driver: btrfs.csi.moorings.dev
+deletionPolicy: Delete
+---
+apiVersion: snapshot.storage.k8s.io/v1
+kind: VolumeSnapshot
+metadata: {name: monday}
+spec: {volumeSnapshotClassName: nightly, source: {persistentVolumeClaimName: data-db-0}}
+"""
+RESTORED = """
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: NAME}
+spec:
+  storageClassName: NAME
+  accessModes: [ReadWriteOnce]
+  resources: {requests: {storage: 32Mi}}
+  dataSource: {apiGroup: snapshot.storage.k8s.io, kind: VolumeSnapshot, name: monday}
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: NAME}
+spec:
+  terminationGracePeriodSeconds: 0
+  containers: [{name: main, image: "moorings.dev/busybox:1", command: [sleep, "3600"], volumeMounts: [{name: data, mountPath: /data}]}]
+  volumes: [{name: data, persistentVolumeClaim: {claimName: NAME}}]
 """
 
 
@@ -210,12 +240,83 @@ def test_a_pool_grows_and_its_driver_changes_without_a_restart_of_the_writer(db,
     assert [pod["status"]["containerStatuses"][0]["restartCount"] for pod in db.get("pods")["items"]] == [0, 0]
 
 
-def test_volumes_move_between_two_drivers_of_the_backend_external(db):
-    def parameters(pool):
-        options = ["--pool", pool, "--endpoint", "unix://{socket}", "--root", "{root}", "--node-id", "{node}"]
-        return {"driver": f"{pool}.csi.moorings.dev", "command": [sys.executable, "-m", "moorings_core.cli", "csi", *options]}
+def external(pool):
+    options = ["--pool", pool, "--endpoint", "unix://{socket}", "--root", "{root}", "--node-id", "{node}"]
+    return {"driver": f"{pool}.csi.moorings.dev", "command": [sys.executable, "-m", "moorings_core.cli", "csi", *options]}
 
-    swap(db.lab, backend="external", parameters=parameters("hostpath"))
+
+def test_volumes_move_between_two_drivers_of_the_backend_external(db):
+    swap(db.lab, backend="external", parameters=external("hostpath"))
     db.start()
-    swap(db.lab, parameters=parameters("image"))
+    swap(db.lab, parameters=external("image"))
     assert (db.backend(), db.has_every_record(), drivers(db.lab)) == ("image", True, {"hostpath", "image"})
+
+
+def restarts(db):
+    return db.get("pod", "db-0")["status"]["containerStatuses"][0]["restartCount"]
+
+
+@pytest.mark.parametrize(("victim", "phase", "pauses"), [("server", "Holding", 1), ("agent", "Copying", 1), ("agent", "Holding", 2)])
+def test_a_pod_is_paused_for_its_two_claims_together_in_spite_of_a_kill(db, victim, phase, pauses):
+    """A pod whose agent dies during the pause does not wait for the new copiers: it starts on its old volumes."""
+    lab = db.lab
+    swap(lab, backend="hostpath")
+    db.start(wal=True)
+    pid = pid_of(lab, victim)
+    swap_until_blocked(db, "db-0", "image")
+    if phase == "Holding":
+        db.stay.touch()
+        lab.delete("pdb", "strict", namespace=db.namespace)
+        lab.wait_for("the pause", lambda: "Holding" in [move["status"]["phase"] for move in db.get("volumemoves")["items"]])
+        os.kill(pid, signal.SIGKILL)
+        db.stay.unlink()
+        wait_server(lab)
+    else:
+        os.kill(pid, signal.SIGKILL)
+        lab.delete("pdb", "strict", namespace=db.namespace)
+    assert ended(lab)["phase"] == "Completed"
+    assert (db.backend(), db.backend("wal-db-0")) == ("image", "image")
+    assert 1 <= restarts(db) <= pauses
+    assert db.has_every_record() and db.has_every_record(file="/wal/log")
+
+
+def test_each_kind_of_volume_is_tried_before_the_class_changes(db):
+    lab = db.lab
+    swap(lab, backend="image")
+    db.start(block=True, wal=True, size="64Mi")
+    with pytest.raises(SwapRefused, match=r"has refused a trial volume on node-1 \(Block"):
+        swap(lab, backend="external", parameters=external("hostpath"))
+    assert (classes(lab), restarts(db), len(db.get("pvc")["items"])) == ({"local": "image"}, 0, 2)
+
+
+def test_a_snapshot_is_restored_after_two_swaps_and_a_moved_claim_grows(db):
+    lab = db.lab
+    swap(lab, backend="btrfs", parameters={"poolSize": "1Gi"})
+    db.start()
+    last = db.acknowledged()[-1]
+    lab.apply(SNAPSHOT, db.namespace)
+    lab.wait_for("the snapshot", lambda: db.get("volumesnapshot", "monday").get("status", {}).get("readyToUse"))
+    for backend in ("hostpath", "image"):
+        assert "not enough room" not in command(lab, backend, "-p", "allowVolumeExpansion=false").stderr
+    assert "you forget it" in db.moorings("moves").stdout
+    db.moorings("forget", "data-db-0")
+    assert classes(lab) == {"local": "image", "local-former": "btrfs"}
+
+    for name in ("local", "local-former"):
+        lab.apply(RESTORED.replace("NAME", name), db.namespace)
+    lab.wait_for("the advice", lambda: "again with storageClassName local-former" in str(db.get("events")))
+    lab.wait_ready("local-former", namespace=db.namespace)
+    records = lab.exec("local-former", "cat", "/data/db/log", namespace=db.namespace).stdout.split()
+    assert records[:last] == [str(number) for number in range(1, last + 1)]
+
+    grow = ("patch", "pvc", "data-db-0", "-n", db.namespace, "-p", '{"spec": {"resources": {"requests": {"storage": "96Mi"}}}}')
+    assert "must support resize" in lab.kubectl(*grow, check=False).stderr
+    moved = db.moorings("move", "data-db-0", "--class", "local-former")
+    assert "the next replica of StatefulSet db still gets a volume of class local:" in moved.stderr
+    lab.kubectl(*grow)
+    lab.wait_for("the claim grows", lambda: db.get("pvc", "data-db-0")["status"]["capacity"]["storage"] == "96Mi")
+    assert (
+        lab.exec("db-0", "dd", "if=/dev/urandom", "of=/data/big", "bs=1M", "count=48", "conv=fsync", namespace=db.namespace).returncode == 0
+    )
+    assert db.has_every_record()
+    lab.delete("volumesnapshotclass", "nightly")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from moorings_core.component_helpers.storage_class import class_of
+from moorings_core.component_helpers.volume_moves import MOVED_FROM, annotation
 from moorings_core.ports.objects import Key, Object
 from moorings_core.values import quantity
 
@@ -17,11 +18,18 @@ def check_expansion(cluster: ClusterView, a: Attributes) -> None:
         return
     if (old.get("status") or {}).get("phase") != "Bound":
         raise a.forbidden("Only bound persistent volume claims can be expanded")
-    name = class_of(new)
-    found = cluster.cache.collection("storage.k8s.io", "storageclasses").get(Key("", name)) if name and name == class_of(old) else None
+    name = _class_of_moved_volume(cluster, old) or class_of(old)
+    classes = cluster.cache.collection("storage.k8s.io", "storageclasses")
+    found = classes.get(Key("", name)) if name and class_of(new) == class_of(old) else None
     if found is None or not found.object.get("allowVolumeExpansion"):
         text = "only dynamically provisioned pvc can be resized and the storageclass that provisions the pvc must support resize"
         raise a.forbidden(text)
+
+
+def _class_of_moved_volume(cluster: ClusterView, claim: Object) -> str:
+    """A claim's class is immutable, so after a move only its volume names the class that serves it."""
+    volume = cluster.cache.collection("", "persistentvolumes").get(Key("", claim["spec"].get("volumeName") or ""))
+    return class_of(volume.object) if volume is not None and annotation(claim, MOVED_FROM) else ""
 
 
 def _storage(claim: Object) -> str:

@@ -6,15 +6,15 @@ import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
 
-from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, VOLUME_MOVES
+from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, STATEFUL_SETS, VOLUME_MOVES
 from moorings_core.component_helpers.storage_class import class_of
 from moorings_core.component_helpers.volume_moves import COMPLETED, FORMER_OF, KEEP_UNTIL, RESUMING, annotation, phase_of
 from moorings_core.controllers import timestamps
-from moorings_core.controllers.volumes.moves.preflight import Refused
+from moorings_core.controllers.volumes.moves.preflight import Refused, kubectl
 from moorings_core.controllers.volumes.moves.start import is_over
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import Conflict, MooringsError, NotFound
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.errors import Conflict, Forbidden, MooringsError, NotFound
+from moorings_core.ports.objects import Key, Object, key_of, name_of
 from moorings_core.swaps.requests import SwapTimeout
 from moorings_core.swaps.storage import moves
 from moorings_core.swaps.storage.cluster_view import listed, read_view
@@ -25,6 +25,8 @@ from moorings_core.terminal.progress import say
 from . import following, former_volumes
 
 CANCEL_SECONDS = 120.0
+NO_EXPIRY = "forgotten"
+"""The "kept until" of JSON and YAML, which programs compare; in a table it would read as if the volume were gone"""
 OLD_VOLUMES = "old volumes are kept: `moorings volume forget` deletes them, `moorings volume back` returns to one"
 
 
@@ -43,11 +45,31 @@ async def move(client: Client, claim: Key, spec: Object, *, dry_run: bool, wait:
         raise Refused(f"{claim} is being moved already ({phase_of(running[0])}): {advice}")
     planned = moves.plan(view, [claim], spec)
     await moves.require_schedulable(client, planned)
-    for line in (str(planned[0]), *moves.budget_warnings(view, [claim])):
+    for line in (str(planned[0]), *moves.budget_warnings(view, [claim]), *await _template_notes(client, claim, spec)):
         (print if dry_run else say)(line)
     if not dry_run:
         await _delete(client, unfinished, CANCEL_SECONDS)
         await await_moves(client, await moves.create(client, planned, any_sector_size=any_sector_size), wait=wait)
+
+
+async def _template_notes(client: Client, claim: Key, spec: Object) -> list[str]:
+    """A StatefulSet names its claims TEMPLATE-NAME-ORDINAL, and need not own them."""
+    wanted = spec.get("storageClassName")
+    prefix, _, ordinal = claim.name.rpartition("-")
+    if not wanted or not ordinal.isdecimal():
+        return []
+    with suppress(Forbidden):  # a role for moves need not include StatefulSets
+        for stateful_set in await listed(client, STATEFUL_SETS, claim.namespace):
+            for template in stateful_set["spec"].get("volumeClaimTemplates") or ():
+                template_name = (template.get("metadata") or {}).get("name")
+                if f"{template_name}-{name_of(stateful_set)}" == prefix and class_of(template) != wanted:
+                    old = f"class {class_of(template)}" if class_of(template) else "the default class"
+                    return [
+                        f"the next replica of StatefulSet {name_of(stateful_set)} still gets a volume of {old}: "
+                        f"to change its claim template, run `{kubectl('delete statefulset', stateful_set)} --cascade=orphan` "
+                        "and create it again"
+                    ]
+    return []
 
 
 async def back(client: Client, claim: Key, spec: Object, *, dry_run: bool, wait: bool, any_sector_size: bool = False) -> None:
@@ -98,7 +120,8 @@ async def show(client: Client, namespace: str, form: str) -> None:
     output.show(form, {"moves": rows, "formerVolumes": kept}, rows, columns)
     if form in ("table", "wide") and kept:
         print("\n" * bool(rows), end="")
-        output.show(form, {}, kept, ("namespace", "claim", "former volume", "class", "size", "kept until"))
+        shown = [{**row, "kept until": "you forget it"} if row["kept until"] == NO_EXPIRY else row for row in kept]
+        output.show(form, {}, shown, ("namespace", "claim", "former volume", "class", "size", "kept until"))
     if form in ("table", "wide") and not rows and not kept:
         say("no moves, and no former volumes")
 
@@ -159,4 +182,4 @@ async def _delete(client: Client, running: Sequence[Object], timeout: float) -> 
 def _kept(volume: Object) -> output.Row:
     claim = former_volumes.claim_of(volume)
     about = {"former volume": volume["metadata"]["name"], "class": class_of(volume), "size": volume["spec"]["capacity"]["storage"]}
-    return {"namespace": claim.namespace, "claim": claim.name, **about, "kept until": annotation(volume, KEEP_UNTIL) or "forgotten"}
+    return {"namespace": claim.namespace, "claim": claim.name, **about, "kept until": annotation(volume, KEEP_UNTIL) or NO_EXPIRY}
