@@ -26,12 +26,10 @@ from .directives import annotation
 from .forecast import forecast
 from .record import SwapRecord, time_in
 from .run import MAX_NOTES, SwapRun
-from .steps import ServerSteps, Steps
+from .steps import CLEANUP_SECONDS, ServerSteps, Steps
 from .validation import checked_target, new_warnings
 
 log = get_logger(__name__)
-CLEANUP_SECONDS = 120.0
-"""The least time for retiring or rolling back: a node that has just died counts as Ready for most of a minute"""
 RETRY_SECONDS = 0.2
 MAX_MESSAGE = 4000
 DATA_PORTS = ("storage", "store")

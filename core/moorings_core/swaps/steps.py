@@ -14,6 +14,9 @@ from .choice import Choice
 from .directives import Report, Stage, has_agent
 from .run import NO_READY_NODE, SwapRun
 
+CLEANUP_SECONDS = 120.0
+"""The least time for retiring or rolling back: a node that has just died counts as Ready for most of a minute"""
+
 
 class Steps:
     """The steps of a port; by default each has all nodes do one stage.

@@ -20,9 +20,8 @@ from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Section
 from moorings_core.swaps.directives import Report, Stage
 from moorings_core.swaps.node_barrier import some
-from moorings_core.swaps.phases import CLEANUP_SECONDS
 from moorings_core.swaps.run import SwapRun
-from moorings_core.swaps.steps import Steps
+from moorings_core.swaps.steps import CLEANUP_SECONDS, Steps
 
 from . import checks, new_drivers, trial
 from .class_moves import ClassMoves
