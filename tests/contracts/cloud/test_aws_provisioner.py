@@ -358,3 +358,13 @@ def test_a_role_with_a_policy_of_the_user_is_explained(aws, clock):
     aws.client("iam").delete_role_policy(**policy)
     assert delete(config) == []
     assert aws.state() == {}
+
+
+def test_machines_are_compared_with_their_pool(aws):
+    config = cluster_file()
+    provisioner = create(config)
+    assert [provisioner.deviations(pool) for pool in config.machines.pools] == [{"shop-main-1": []}, {"shop-cheap-1": []}]
+    changed = replace(config.machines.pools[1], type="t3.large", spot=False, disk_size=50 << 30, image="ami-1")
+    assert provisioner.deviations(changed) == {
+        "shop-cheap-1": ["the type t3.medium", f"the image {DEBIAN_12}", "a disk of 30Gi", "spot: true"]
+    }

@@ -8,6 +8,7 @@ import os
 import subprocess
 import uuid
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -108,6 +109,9 @@ def test_machines_in_a_new_network_are_made_once_and_deleted_without_their_data(
     assert {(machine.internal_address, machine.roles) for machine in machines} == {(f"192.168.77.{n}", ("server", "node")) for n in (2, 3)}
     domain = parse_domain(libvirtd.connection.lookupByName("shop-main-1").XMLDesc())
     assert domain.type == "1cpu-256Mi"
+    (pool,) = config.machines.pools
+    assert not provisioner.deviations(pool)
+    assert provisioner.deviations(replace(pool, type="2cpu-1Gi"))["shop-main-1"] == ["the type 1cpu-256Mi"]
     assert (
         f"{min(domain.macs)},{machines[0].internal_address}"
         in next(libvirtd.folder.glob("_var_lib_libvirt/dnsmasq/*.hostsfile")).read_text()

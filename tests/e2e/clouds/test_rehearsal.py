@@ -127,3 +127,39 @@ def test_the_file_for_metal_creates_a_cluster_that_outlives_a_power_cycle(rehear
     cluster.lab.wait_for("the API", lambda: cluster.kubectl("get", "--raw", "/readyz"), timeout=120)
     cluster.moorings("cluster", "delete", "--yes", "--delete-data")
     assert cluster.lab.node("host-1", "sh", "-c", "ls -d /opt/moorings /etc/moorings /etc/systemd/system/moorings* 2>&-; true") == ""
+
+
+def test_the_plan_of_a_pool_spares_a_disk_and_names_a_changed_type(make_lab, tmp_path):
+    file = tmp_path / "gce.yaml"
+    tree = yaml.safe_load(by_name()["gce"].read_text())
+    main = {"name": "main", "roles": ["server", "node"], "zones": ["europe-west4-a"]}
+    web = {"name": "web", "count": 2, "zones": ["europe-west4-a", "europe-west4-b"]}
+
+    def write(*pools):
+        file.write_text(yaml.safe_dump(tree | {"machines": tree["machines"] | {"pools": list(pools)}}))
+
+    def attempt(*words):
+        return cluster.lab.client("moorings", *words, "-f", str(file), check=False)
+
+    write(main, web)
+    cluster = Rehearsal(make_lab(file, like="gce"), file)
+    cluster.kubeconfig = cluster.moorings("cluster", "create", "--no-check").stdout.strip()
+    (tmp_path / "diary.yaml").write_text(DIARY)
+    cluster.kubectl("cordon", "shop-main-1", "shop-web-1")
+    cluster.kubectl("apply", "-f", str(tmp_path / "diary.yaml"))
+    cluster.kubectl("rollout", "status", "statefulset/diary", "--timeout=200s")
+    cluster.kubectl("uncordon", "shop-main-1", "shop-web-1")
+    assert cluster.moorings("diff").stdout == ""
+
+    write(main | {"type": "e2-standard-4"})
+    for result in (attempt("diff"), attempt("apply")):
+        assert result.returncode == 1
+        assert "default/data-diary-0 (shop-web-2 in zone europe-west4-b). --allow-stranding" in result.stdout
+        assert "shop-main-1 keeps the type e2-standard-2" in result.stdout
+
+    write(main, web | {"count": 1})
+    assert "you lose: the machines shop-web-1" in cluster.moorings("apply").stdout
+    assert cluster.ready_nodes() == {"shop-main-1": True, "shop-web-2": True}
+    assert cluster.diary() == ["shop-web-2"]
+    assert cluster.moorings("diff").stdout == ""
+    assert "the data of default/data-diary-0" in cluster.moorings("cluster", "delete", "--delete-data", "--dry-run").stdout

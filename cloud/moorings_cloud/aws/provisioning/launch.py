@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from moorings_cloud import cloud_init
@@ -95,3 +95,16 @@ def arguments(context: ProvisioningContext, mark: Mark, name: str, pool: PoolCon
         **({"IamInstanceProfile": {"Name": placement.profile}} if placement.profile else {}),
         **({"InstanceMarketOptions": spot} if pool.spot else {}),
     }
+
+
+def deviations(instance: Item, disk_gib: int, pool: PoolConfig) -> Iterator[str]:
+    """Yield what an instance has in place of its pool's values. The default image changes over time, and the default size with it."""
+    if instance["InstanceType"] != (pool.type or DEFAULT_TYPE):
+        yield f"the type {instance['InstanceType']}"
+    if pool.image and instance["ImageId"] != pool.image:
+        yield f"the image {instance['ImageId']}"
+    if pool.disk_size and disk_gib and disk_gib != to_gib(pool.disk_size):
+        yield f"a disk of {disk_gib}Gi"
+    is_spot = instance.get("InstanceLifecycle") == "spot"
+    if is_spot != pool.spot:
+        yield f"spot: {str(is_spot).lower()}"

@@ -14,11 +14,12 @@ from moorings_cloud.aws.tags import RESOURCE
 from moorings_cloud.disks.waiting import until
 from moorings_cloud.engine.errors import CloudError, InvalidConfiguration, NoCapacity, ResourceNotFound
 from moorings_cloud.engine.infrastructure import PATIENCE
-from moorings_core.ports.machines import POOL_LABEL, SERVER
+from moorings_core.ports.machines import POOL_LABEL, SERVER, PoolConfig
 from moorings_core.ports.provisioning import Machine, MachineState
 
 from .addresses import Addresses
 from .calls import has_code, patiently
+from .launch import deviations
 from .ownership import ROLES, Mark, tag
 from .spot_requests import SpotRequests
 
@@ -47,6 +48,17 @@ class Machines:
     def listed(self) -> list[Machine]:
         """Return all that are not terminated."""
         return [self._machine(instance) for instance in self._describe(self._mark.filters(more={"instance-state-name": [*STATES]}))]
+
+    def deviations(self, pool: PoolConfig) -> dict[str, list[str]]:
+        """Return how each machine of a pool differs from it."""
+        instances = self._describe(self._mark.filters(more={"instance-state-name": [*STATES], f"tag:{POOL_LABEL}": [pool.name]}))
+        volumes = self._api.items("ec2", "describe_volumes", "Volumes", Filters=self._mark.filters()) if pool.disk_size else ()
+        sizes = {(use["InstanceId"], use["Device"]): volume["Size"] for volume in volumes for use in volume.get("Attachments", ())}
+        found = {}
+        for instance in instances:
+            size = sizes.get((instance["InstanceId"], instance.get("RootDeviceName")), 0)
+            found[tag(instance, RESOURCE)] = list(deviations(instance, size, pool))
+        return found
 
     def ensure(self, name: str, arguments: Callable[[], Item]) -> Machine:
         """Return a running machine: one that exists, or a new one with these arguments. Raises CloudError, NoCapacity among them."""

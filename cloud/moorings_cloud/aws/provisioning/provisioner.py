@@ -79,6 +79,11 @@ class AwsProvisioner:
         return self._machines.listed()
 
     @advising()
+    def deviations(self, pool: PoolConfig) -> Mapping[str, Sequence[str]]:
+        """Return how each machine of a pool differs from it."""
+        return self._machines.deviations(pool)
+
+    @advising()
     def create_machine(self, name: str, pool: PoolConfig, zone: str) -> Machine:
         """Return a running machine. Raises ZoneExhausted."""
 

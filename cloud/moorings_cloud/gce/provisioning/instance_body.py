@@ -7,7 +7,7 @@ Sources: the schema Instance; "Add SSH keys to VMs", "Store host keys by enablin
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from moorings_cloud.disks.sizes import to_gib
@@ -15,7 +15,7 @@ from moorings_cloud.engine.errors import InvalidConfiguration
 from moorings_cloud.gce.api import SCOPES
 from moorings_cloud.gce.disk_types import boot_disk_type
 from moorings_cloud.gce.instances import instance_of
-from moorings_cloud.gce.paths import Json, Mark, url_of
+from moorings_cloud.gce.paths import Json, Mark, last, url_of
 from moorings_core.ports.machines import SERVER, PoolConfig
 from moorings_core.ports.provisioning import Machine, MachineState, ProvisioningContext
 
@@ -25,6 +25,8 @@ STACK = "machines"
 DEFAULT_TYPE = "e2-standard-2"
 DEFAULT_IMAGE = "projects/debian-cloud/global/images/family/debian-12"
 DEFAULT_DISK_GIB = 30
+IMAGE_KEY = "moorings-image"
+"""Metadata: the image as the pool named it. A disk shows only the image that a family stood for then"""
 NAME_LABEL, UID_LABEL, POOL_LABEL, ROLES_LABEL = "moorings_cluster_name", "moorings_cluster_uid", "moorings_pool", "moorings_roles"
 """Boot disks have the first two. They must not have the label of data disks, or they would count as volumes"""
 PUBLIC_KEY = re.compile(r"(ssh|ecdsa|sk)-[\w@.-]+ [A-Za-z0-9+/]+=*")
@@ -56,6 +58,7 @@ def instance_body(blueprint: Blueprint, context: ProvisioningContext, name: str,
     is_server = SERVER in pool.roles
     labels = {NAME_LABEL: blueprint.config.name, UID_LABEL: blueprint.uid}
     tags = {blueprint.prefix, *blueprint.settings.node_tags, *([blueprint.server_tag] if is_server else [])}
+    metadata = _metadata(blueprint, context) | {IMAGE_KEY: pool.image or DEFAULT_IMAGE}
     body: Json = {
         "name": name,
         "description": Mark(blueprint.owner, STACK).description,
@@ -65,7 +68,7 @@ def instance_body(blueprint: Blueprint, context: ProvisioningContext, name: str,
         "canIpForward": blueprint.ip_forwarding,  # on by default, because the pod network may be swapped to one with routes
         "networkInterfaces": [_interface(blueprint, placement)],
         "disks": [_boot_disk(pool, placement, labels)],
-        "metadata": {"items": [{"key": key, "value": value} for key, value in _metadata(blueprint, context).items()]},
+        "metadata": {"items": [{"key": key, "value": value} for key, value in metadata.items()]},
     }
     if is_server:
         body["serviceAccounts"] = [{"email": blueprint.account_email, "scopes": list(SCOPES)}]
@@ -76,6 +79,21 @@ def instance_body(blueprint: Blueprint, context: ProvisioningContext, name: str,
     elif not _can_migrate(placement.machine_type):
         body["scheduling"] = {"onHostMaintenance": "TERMINATE", "automaticRestart": True}
     return body
+
+
+def deviations(instance: Json, pool: PoolConfig) -> Iterator[str]:
+    """Yield what an instance has in place of its pool's values."""
+    if (machine_type := last(instance["machineType"])) != (pool.type or DEFAULT_TYPE):
+        yield f"the type {machine_type}"
+    for item in instance.get("metadata", {}).get("items", ()):
+        if item["key"] == IMAGE_KEY and item["value"] != (pool.image or DEFAULT_IMAGE):
+            yield f"the image {item['value']}"
+    for disk in instance.get("disks", ()):
+        if disk.get("boot") and int(disk["diskSizeGb"]) != boot_disk_gib(pool):
+            yield f"a disk of {disk['diskSizeGb']}Gi"
+    is_spot = instance.get("scheduling", {}).get("provisioningModel") == "SPOT"
+    if is_spot != pool.spot:
+        yield f"spot: {str(is_spot).lower()}"
 
 
 def boot_disk_gib(pool: PoolConfig) -> int:

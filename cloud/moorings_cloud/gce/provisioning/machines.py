@@ -20,11 +20,12 @@ from moorings_core.ports.machines import SERVER, PoolConfig
 from moorings_core.ports.provisioning import Machine, ProvisioningContext, ZoneExhausted
 
 from .blueprint import Blueprint
-from .instance_body import DEFAULT_TYPE, Placement, instance_body, to_machine
+from .instance_body import DEFAULT_TYPE, Placement, deviations, instance_body, to_machine
 from .network import server_addresses
 from .project import poll, unless_busy
 
 LISTED = f"{FIELDS},description,labels,serviceAccounts/email,networkInterfaces/subnetwork"
+COMPARED = f"{LISTED},metadata,scheduling,disks(boot,diskSizeGb)"
 
 
 class Machines:
@@ -46,6 +47,11 @@ class Machines:
     def own_instances(self) -> Sequence[Json]:
         """Return those of the cluster."""
         return [instance for instance in self.instances() if self._is_ours(instance)]
+
+    def deviations(self, pool: PoolConfig) -> dict[str, list[str]]:
+        """Return how each machine of a pool differs from it."""
+        instances = filter(self._is_ours, self._api.machines(COMPARED, filter=f'name eq "{self._blueprint.names}"'))
+        return {instance["name"]: list(deviations(instance, pool)) for instance in instances if to_machine(instance).pool == pool.name}
 
     def create(self, name: str, pool: PoolConfig, zone: str) -> Machine:
         """Return a machine once it runs. Raises ZoneExhausted, CloudError."""

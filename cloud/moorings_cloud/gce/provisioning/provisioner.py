@@ -201,6 +201,11 @@ class GceProvisioner:
         return () if COMPUTE in self._disabled else [to_machine(instance) for instance in self._machines.own_instances()]
 
     @_advised()
+    def deviations(self, pool: PoolConfig) -> Mapping[str, Sequence[str]]:
+        """Return how each machine of a pool differs from it."""
+        return self._machines.deviations(pool)
+
+    @_advised()
     def create_machine(self, name: str, pool: PoolConfig, zone: str) -> Machine:
         """Return the machine once it runs."""
         return self._machines.create(name, pool, zone)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Any
@@ -20,9 +20,10 @@ from moorings_cloud.libvirt.provider import NAME, LibvirtProvider
 from moorings_cloud.metal.pools import parse_pools
 from moorings_core.ports.machines import PoolConfig
 from moorings_core.ports.provisioning import CloudResource, ClusterSettings, Machine, MachineState, ProvisioningContext
+from moorings_core.values import quantity
 
 from . import marker
-from .blueprint import Blueprint
+from .blueprint import TYPE, Blueprint
 from .network import OwnNetwork
 
 ADDRESS_SECONDS = 600.0
@@ -79,6 +80,15 @@ class LibvirtProvisioner:
         return [
             self._machine(host, domain, active=active) for host, domain, active in self._domains() if domain.owner and domain.owner.pool
         ]
+
+    def deviations(self, pool: PoolConfig) -> Mapping[str, Sequence[str]]:
+        """Return the machines of a pool that have another type than the one that it names."""
+        size = TYPE.fullmatch(pool.type)
+        if size is None:
+            return {}
+        wanted = (int(size[1]), quantity.parse(size[2]))
+        members = [domain for _, domain, _ in self._domains() if domain.owner and domain.owner.pool == pool.name]
+        return {domain.name: [f"the type {domain.type}"] for domain in members if (domain.cpus, domain.memory) != wanted}
 
     def create_machine(self, name: str, pool: PoolConfig, zone: str) -> Machine:
         """Return a running machine."""

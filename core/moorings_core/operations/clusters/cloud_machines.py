@@ -15,10 +15,11 @@ from typing import TypeVar
 from moorings_core import atomic_files
 from moorings_core.component_helpers.node_removal import Placement
 from moorings_core.config import backends
-from moorings_core.ports.machines import SERVER
+from moorings_core.ports.machines import SERVER, PoolConfig
 from moorings_core.ports.provisioning import (
     DEFAULT_USER,
     ClusterSettings,
+    ComparesMachines,
     Machine,
     MachineState,
     ProvisionerBackend,
@@ -80,6 +81,17 @@ class CloudMachines:
         config = self._file.config
         zones = () if all(pool.zones for pool in config.machines.pools) else self.provisioner.default_zones()
         return plan_pools(config.name, config.machines.pools, list(self.machines.values()), zones, self.placement)
+
+    def deviations(self, pool: PoolConfig) -> dict[str, list[str]]:
+        """Return what each machine of a pool has in place of the pool's values. Blocks. Raises MooringsError."""
+        known = self.provisioner.deviations(pool) if isinstance(self.provisioner, ComparesMachines) else {}
+        found = {}
+        for machine in self.machines.values():
+            if machine.pool == pool.name and machine.state != MachineState.DELETING:
+                found[machine.name] = list(known.get(machine.name, ()))
+                if pool.zones and machine.zone not in pool.zones:
+                    found[machine.name].append(f"the zone {machine.zone}")
+        return found
 
     def require_key(self) -> None:
         """Raise Refused if there are machines, and the key that they accept is not here."""

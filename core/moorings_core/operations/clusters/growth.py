@@ -11,7 +11,7 @@ from moorings_core.client.http import HttpClient
 from moorings_core.component_helpers.node_removal import Placement
 from moorings_core.config.machines_checks import server_count
 from moorings_core.ports.machines import NODE, SERVER
-from moorings_core.ports.provisioning import CloudResource, ClusterSettings, ComparesMachines
+from moorings_core.ports.provisioning import CloudResource, ClusterSettings
 from moorings_core.terminal.plans import Method, PlanStep
 from moorings_core.terminal.progress import say, step
 from moorings_core.values.taints import parse_taint
@@ -103,14 +103,14 @@ class Growth:
         return [*steps, *(PlanStep(f"host {host.name}", "copy restic", Method.CREATE) for host in self._restic.lacking(self.hosts))]
 
     async def deviations(self) -> list[PlanStep]:
-        """Return the pools whose machines were created with another type, image, disk or price. Raises MooringsError."""
+        """Return the pools whose machines were created with another type, image, disk, price or zone. Raises MooringsError."""
         cloud = self._session.cloud
-        if cloud is None or not isinstance(cloud.provisioner, ComparesMachines):
+        if cloud is None:
             return []
         steps = []
         leaving = set(self.leaving)
         for pool in self._session.config.machines.pools:
-            found = await in_thread(partial(cloud.provisioner.deviations, pool))
+            found = await in_thread(partial(cloud.deviations, pool))
             if notes := [f"{name} keeps {', '.join(found[name])}" for name in sorted(found.keys() - leaving) if found[name]]:
                 advice = "change a server in the cloud itself" if SERVER in pool.roles else "rename the pool to replace its machines"
                 steps.append(PlanStep(f"pool {pool.name}", "only new machines follow the file", Method.LATER, notes=[*notes, advice]))

@@ -8,6 +8,7 @@ import re
 import subprocess
 import textwrap
 import threading
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -297,3 +298,13 @@ def test_two_clusters_of_one_name_are_not_guessed_between(used_project):
         provisioning.create(ProvisioningContext(config, uid)).ensure_infrastructure()
     with pytest.raises(InvalidConfiguration, match="uid-1, uid-2"):
         provisioning.find_cluster(config)
+
+
+def test_machines_are_compared_with_their_pool(used_project):
+    config = cluster_file(used_project.url)
+    provisioner = create(config)
+    assert [provisioner.deviations(pool) for pool in config.machines.pools] == [{SERVER: []}, {NODE: []}]
+    changed = replace(config.machines.pools[1], type="", spot=False, disk_size=50 << 30, image="global/images/own")
+    assert provisioner.deviations(changed) == {
+        NODE: ["the type n4-standard-2", "the image projects/debian-cloud/global/images/family/debian-12", "a disk of 30Gi", "spot: true"]
+    }
