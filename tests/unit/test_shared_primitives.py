@@ -18,9 +18,7 @@ EXCEPTIONS = {
 NOT_CONVERTED = {
     "core/moorings_core/config/named_paths.py",
     "core/moorings_core/operations/bundles/downloads.py",
-    "core/moorings_core/operations/clusters/local_files.py",
     "core/moorings_core/operations/install/systemd_units.py",
-    "core/moorings_core/volume_copy/backups/restic.py",
     "labs/moorings_labs/host/doctor.py",
 }
 

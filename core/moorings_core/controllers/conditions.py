@@ -5,9 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from moorings_core.component_helpers.conditions import is_true as is_true
-from moorings_core.ports.objects import Object, condition_of
-
-find = condition_of
+from moorings_core.ports.objects import Object
 
 
 def pick(conditions: Sequence[Object], kind: str) -> Object | None:

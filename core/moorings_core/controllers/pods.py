@@ -33,9 +33,6 @@ def is_finished(pod: Object) -> bool:
     return "status" in pod and pod["status"].get("phase") in ("Succeeded", "Failed")
 
 
-is_terminating = is_deleting
-
-
 def is_active(pod: Object) -> bool:
     """Whether it counts as a replica."""
     return not is_finished(pod) and not is_deleting(pod)

@@ -20,7 +20,7 @@ from moorings_core.kubelet.csi.client import CsiError
 from moorings_core.kubelet.csi.driver_registration import Driver
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 
 from .attached_volume_finalizers import AttachedVolumeFinalizers, finalizer_of, volume_of
 from .driver_assignment import Assignment
@@ -76,7 +76,7 @@ class Attacher:
             await self._detach(attachment, volume, driver)
         elif volume is not None and not attachment.get("status", {}).get("attached"):
             await self._attach(attachment, volume, driver)
-        elif PUBLISHES in driver.controller and NODE_ID not in _annotations(attachment):
+        elif PUBLISHES in driver.controller and NODE_ID not in annotations_of(attachment):
             await self._complete(attachment, driver)
         return None
 
@@ -100,7 +100,7 @@ class Attacher:
         node = await self._registered_id(attachment, driver)
         if node is None:
             raise NodeUnknown(f"CSINode {attachment['spec']['nodeName']} does not contain driver {driver.name}")
-        known = _annotations(attachment).get(NODE_ID)
+        known = annotations_of(attachment).get(NODE_ID)
         if known not in (None, node):  # an earlier call, whose outcome is not known, was for another machine of the same name
             await self._unpublish(volume, driver, known)
         await self._secure(attachment, driver, node)
@@ -152,7 +152,7 @@ class Attacher:
         Attachments that earlier releases made lack the annotation; where CSINode is gone as well, a volume that only one node at a time
         can have is taken from whichever has it (CSI: an empty node_id). Raises NodeUnknown, ApiError.
         """
-        known = _annotations(attachment).get(NODE_ID) or await self._registered_id(attachment, driver)
+        known = annotations_of(attachment).get(NODE_ID) or await self._registered_id(attachment, driver)
         if known is not None:
             return known
         if any(mode.endswith("Many") for mode in volume["spec"]["accessModes"]):
@@ -180,7 +180,7 @@ class Attacher:
     async def _secure(self, attachment: Object, driver: Driver, node: str) -> None:
         """Write what a volume can be detached by into its attachment. Raises Conflict where that has changed since it was read."""
         finalizer, metadata = finalizer_of(driver.name), attachment["metadata"]
-        if has(attachment, finalizer) and _annotations(attachment).get(NODE_ID) == node:
+        if has(attachment, finalizer) and annotations_of(attachment).get(NODE_ID) == node:
             return
         finalizers = metadata.get("finalizers") if has(attachment, finalizer) else with_(attachment, finalizer)
         secured = {"finalizers": finalizers, "annotations": {NODE_ID: node}, "resourceVersion": metadata["resourceVersion"]}
@@ -190,7 +190,3 @@ class Attacher:
         now = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
         status = {"attached": field == "detachError", field: {"message": message, "time": now, "errorCode": code}}
         await self._client.patch(VOLUME_ATTACHMENTS, attachment["metadata"]["name"], "", {"status": status}, subresource="status")
-
-
-def _annotations(attachment: Object) -> dict[str, str]:
-    return attachment["metadata"].get("annotations") or {}

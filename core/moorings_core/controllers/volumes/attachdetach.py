@@ -28,7 +28,7 @@ from moorings_core.controllers.framework import Intent, PendingEvent, Result, Vi
 from moorings_core.controllers.nodelifecycle import by_node
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, condition_of, is_deleting, key_of
 
 from . import volumes_attached
 
@@ -156,7 +156,7 @@ def _wanted(volume: Object, view: View, only: str) -> dict[str, list[Object]]:
     found: dict[str, list[Object]] = {}
     name = "/".join(key_of(claim))
     for pod in view.by_index(PODS, *(("node", only) if only else ("claim on node", name))):
-        if name in claim_keys(pod) and not (pods.is_terminating(pod) and _is_fenced(view, csi["driver"], pod["spec"]["nodeName"])):
+        if name in claim_keys(pod) and not (is_deleting(pod) and _is_fenced(view, csi["driver"], pod["spec"]["nodeName"])):
             found.setdefault(pod["spec"]["nodeName"], []).append(pod)
     return found
 
@@ -182,7 +182,7 @@ def _must_wait(attachment: Object, volume: Object | None, node: Object | None, n
         return 0
     if _name(volume) not in (node.get("status", {}).get("volumesInUse") or ()):
         return 0
-    ready = conditions.find(node, "Ready")
+    ready = condition_of(node, "Ready")
     if ready is None or ready["status"] == "True":
         return LOOK_AGAIN
     return max(0.0, FORCE_SECONDS - timestamps.since(ready.get("lastTransitionTime"), now))

@@ -11,7 +11,7 @@ from moorings_core.controllers.controller_ref import controller_of, is_controlle
 from moorings_core.controllers.framework import Intent, PendingEvent, Result, View, Watch, WorkKey
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, is_deleting, key_of
 
 
 class EphemeralVolumeController:
@@ -26,7 +26,7 @@ class EphemeralVolumeController:
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Return the missing claims of a pod; an existing claim of that name that the pod does not own is reported, never used."""
         pod = view.get(PODS, key[1], key[0])
-        if pod is None or pods.is_terminating(pod) or pods.is_finished(pod):
+        if pod is None or is_deleting(pod) or pods.is_finished(pod):
             return Result()
         intents, notes = [], []
         for volume in _ephemeral(pod):

@@ -26,7 +26,7 @@ from moorings_core.controllers.framework import PendingEvent, Result, View, Watc
 from moorings_core.controllers.nodelifecycle import by_node
 from moorings_core.controllers.tainteviction import disrupt
 from moorings_core.ports.cluster import Timing
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, is_deleting, key_of
 
 from .attachdetach import ALL_AT_ONCE, claim_keys
 from .silent_majority import MACHINES, is_among_silent_majority, machines
@@ -61,7 +61,7 @@ class FailoverController:
         volumes = _fenced_volumes(pod, view)
         if not volumes:
             return Result()
-        if not pods.is_terminating(pod):
+        if not is_deleting(pod):
             return self._evict_unless_cut_off(pod, view, now) if self._leaves_at_once(pod) else Result()
         names = (attachment_name(source["driver"], source["volumeHandle"], node) for source in volumes)
         if attachments := [attachment for name in names if (attachment := view.get(VOLUME_ATTACHMENTS, name))]:
@@ -115,7 +115,7 @@ def _fenced_volumes(pod: Object, view: View) -> list[Object]:
 
 
 def _pods_on(view: View, node: str) -> Iterable[WorkKey]:
-    return [key_of(pod) for pod in view.by_index(PODS, "node", node) if claim_keys(pod) or pods.is_terminating(pod)]
+    return [key_of(pod) for pod in view.by_index(PODS, "node", node) if claim_keys(pod) or is_deleting(pod)]
 
 
 def _of_node(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:

@@ -27,7 +27,7 @@ from moorings_core.component_helpers.volume_matching import (
 from moorings_core.component_helpers.volume_moves import INCOMING, OUTGOING, move_of, role_of
 from moorings_core.controllers.framework import PendingEvent
 from moorings_core.ports.client import Patch, Write
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 from moorings_core.values.quantity import parse
 
 from . import binding_events
@@ -68,7 +68,7 @@ class Step:
 
 def claim_step(claim: Object, view: VolumesView) -> Step:
     """Return what a claim needs now."""
-    if BIND_COMPLETED in _annotations(claim):
+    if BIND_COMPLETED in annotations_of(claim):
         return _keep_bound(claim, view)
     if claim["spec"].get("volumeName"):
         return _bind_named(claim, view)
@@ -110,14 +110,14 @@ def _waits(claim: Object, view: VolumesView) -> bool:
     storage_class = view.storage_class(class_of(claim))
     if storage_class is None or storage_class.get("volumeBindingMode") != "WaitForFirstConsumer":
         return False
-    chosen = SELECTED_NODE in _annotations(claim)  # with such a class by schedulers of earlier versions, which reserve no volume
+    chosen = SELECTED_NODE in annotations_of(claim)  # with such a class by schedulers of earlier versions, which reserve no volume
     return not (chosen and storage_class["provisioner"] == NO_PROVISIONER)
 
 
 def _wait_for_volume(claim: Object, view: VolumesView) -> Step:
     """Record what a claim waits for, and set the provisioner annotation once its volume can be provisioned."""
     pending, name = _phase(claim, "Pending"), class_of(claim)
-    if _waits(claim, view) and SELECTED_NODE not in _annotations(claim):
+    if _waits(claim, view) and SELECTED_NODE not in annotations_of(claim):
         return Step(pending, [binding_events.waits_for_consumer(claim, view.unscheduled(claim))])
     if not name:
         return Step(pending, [binding_events.no_volume(claim)])
@@ -128,7 +128,7 @@ def _wait_for_volume(claim: Object, view: VolumesView) -> Step:
     if provisioner == NO_PROVISIONER or claim["spec"].get("selector"):
         return Step(pending, [binding_events.no_provisioner(claim) if provisioner == NO_PROVISIONER else binding_events.selects(claim)])
     marks = {"metadata": {"annotations": {PROVISIONER: provisioner, OLD_PROVISIONER: provisioner}}}
-    if _annotations(claim).get(PROVISIONER) == provisioner:
+    if annotations_of(claim).get(PROVISIONER) == provisioner:
         return Step(pending, [binding_events.waits_for_provisioner(claim, provisioner)])
     had_to_wait = [binding_events.waits_for_consumer(claim, ())] if _waits(claim, view) and view.is_new(claim) else []
     return Step([_patch_claim(claim, marks), *pending], [*had_to_wait, binding_events.waits_for_provisioner(claim, provisioner)])
@@ -204,7 +204,7 @@ def _bound_status(claim: Object, volume: Object) -> list[Write]:
 
 def _usable(volume: Object) -> str:
     """Return the size of a volume as a claim that it is bound to has it."""
-    before = _annotations(volume).get(BEFORE_RESIZE, "")
+    before = annotations_of(volume).get(BEFORE_RESIZE, "")
     try:
         parse(before)
     except ValueError:
@@ -218,7 +218,7 @@ def _release(volume: Object) -> Step:
     if phase not in ("Released", "Failed"):
         return Step(_volume_phase(volume, "Released"))
     policy = volume["spec"].get("persistentVolumeReclaimPolicy")
-    is_external = "csi" in volume["spec"] or PROVISIONED_BY in _annotations(volume)
+    is_external = "csi" in volume["spec"] or PROVISIONED_BY in annotations_of(volume)
     if phase == "Failed" or policy not in ("Delete", "Recycle") or (policy == "Delete" and is_external):
         return Step()
     note = binding_events.not_reclaimed(volume, policy)
@@ -228,11 +228,11 @@ def _release(volume: Object) -> Step:
 
 def _unbind(volume: Object) -> Step:
     """Free a volume whose claim got another one; one that was made for the claim is deleted, as its policy says."""
-    if PROVISIONED_BY in _annotations(volume) and volume["spec"].get("persistentVolumeReclaimPolicy") == "Delete":
+    if PROVISIONED_BY in annotations_of(volume) and volume["spec"].get("persistentVolumeReclaimPolicy") == "Delete":
         return _release(volume)
     metadata: Object = {"resourceVersion": volume["metadata"]["resourceVersion"]}
     reference: Object | None = {"uid": None}  # it was made for a claim of that name, and stays so
-    if BOUND_BY_CONTROLLER in _annotations(volume):
+    if BOUND_BY_CONTROLLER in annotations_of(volume):
         metadata["annotations"], reference = {BOUND_BY_CONTROLLER: None}, None
     return Step([Patch(PERSISTENT_VOLUMES, "", volume["metadata"]["name"], {"metadata": metadata, "spec": {"claimRef": reference}})])
 
@@ -255,7 +255,3 @@ def _patch_claim(claim: Object, patch: Object, subresource: str = "") -> Patch:
     metadata = claim["metadata"]
     guarded = {**patch, "metadata": {**patch.get("metadata", {}), "uid": metadata["uid"]}}
     return Patch(PERSISTENT_VOLUME_CLAIMS, metadata["namespace"], metadata["name"], guarded, subresource=subresource)
-
-
-def _annotations(obj: Object) -> Object:
-    return obj["metadata"].get("annotations") or {}

@@ -8,9 +8,9 @@ from datetime import datetime
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES
 from moorings_core.component_helpers.pod_references import claims
 from moorings_core.component_helpers.storage_class import class_of, is_default
-from moorings_core.controllers import conditions, timestamps
+from moorings_core.controllers import timestamps
 from moorings_core.controllers.framework import Intent, Result, View, Watch, WorkKey
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_of
 
 from .pv_claim_binder import Step, VolumesView, claim_step, volume_step
 
@@ -142,4 +142,4 @@ def _claims_of_refused(view: View, old: Object | None, new: Object | None) -> It
 
 
 def _is_refused(pod: Object) -> bool:
-    return (conditions.find(pod, "PodScheduled") or {}).get("status") == "False"
+    return (condition_of(pod, "PodScheduled") or {}).get("status") == "False"

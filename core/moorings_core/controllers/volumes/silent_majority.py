@@ -10,10 +10,10 @@ from collections.abc import Iterable
 from datetime import datetime
 
 from moorings_core.client.resources import LEASES, NODES
-from moorings_core.controllers import conditions, timestamps
+from moorings_core.controllers import timestamps
 from moorings_core.controllers.framework import View
 from moorings_core.controllers.nodelifecycle import LEASE_NAMESPACE
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_of
 from moorings_core.ports.simulation import is_simulated
 
 MACHINES = "machines"
@@ -47,7 +47,7 @@ def is_among_silent_majority(lost: Object, view: View, now: datetime, grace: flo
 
 
 def _ready(node: Object) -> Object:
-    return conditions.find(node, "Ready") or {}
+    return condition_of(node, "Ready") or {}
 
 
 def _lease_age(node: Object, view: View, now: datetime) -> float:

@@ -15,7 +15,7 @@ from moorings_core.controllers import writes
 from moorings_core.controllers.framework import Answer, LiveRead, Result, View, Watch, WorkKey
 from moorings_core.ports.client import ObjectList
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, key_of, labels_of
 from moorings_core.scheme.selectors import from_label_selector
 
 
@@ -34,7 +34,7 @@ class StaleCapacityController:
         return (
             Watch(CSI_STORAGE_CAPACITIES, _itself),
             Watch(CSI_NODES, lambda view, old, new: () if old and new and old["spec"] == new["spec"] else self._backed_by(new or old)),
-            Watch(NODES, lambda view, old, new: () if new is None or (old and _labels(old) == _labels(new)) else self._backed_by(new)),
+            Watch(NODES, lambda view, old, new: () if new is None or (old and labels_of(old) == labels_of(new)) else self._backed_by(new)),
         )
 
     def _backed_by(self, node: Object | None) -> Iterable[WorkKey]:
@@ -94,13 +94,9 @@ def _witness(capacity: Object, csi_nodes: Iterable[Object], view: View) -> str:
     for csi_node in csi_nodes:
         if _lists(csi_node, driver):
             node = view.get(NODES, csi_node["metadata"]["name"])
-            if node is None or place.matches(_labels(node)):
+            if node is None or place.matches(labels_of(node)):
                 return str(csi_node["metadata"]["name"])
     return ""
-
-
-def _labels(obj: Object) -> Mapping[str, str]:
-    return obj["metadata"].get("labels") or {}
 
 
 def _driver(capacity: Object) -> str:

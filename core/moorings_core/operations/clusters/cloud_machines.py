@@ -2,19 +2,15 @@
 
 from __future__ import annotations
 
-import asyncio
-import threading
-import time
 import uuid
-from collections.abc import Callable, Collection, Sequence
-from concurrent.futures import Future
+from collections.abc import Collection, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 from moorings_core import atomic_files
 from moorings_core.component_helpers.node_removal import Placement
 from moorings_core.config import backends
+from moorings_core.polling import Attempts
 from moorings_core.ports.machines import SERVER, PoolConfig
 from moorings_core.ports.provisioning import (
     DEFAULT_USER,
@@ -27,6 +23,7 @@ from moorings_core.ports.provisioning import (
     ZoneExhausted,
 )
 from moorings_core.terminal.progress import say
+from moorings_core.threads import in_thread
 
 from .cluster_text import ClusterFile
 from .errors import Refused, StepFailed
@@ -36,25 +33,9 @@ from .parallel import for_all
 from .pools import Launch, PoolPlan, labels_of_pool, plan_pools
 from .ssh import Connection, ScriptFailed, SshClient, Unreachable, path_option
 
-T = TypeVar("T")
 POLL_SECONDS = 2.0
 AWAIT_CLOUD_INIT = "if command -v cloud-init; then cloud-init status --wait || true; fi\n"
 """It may still be creating users and changing apt's sources when sshd first answers"""
-
-
-async def in_thread(call: Callable[[], T]) -> T:
-    """Run a cloud's call. Unlike asyncio.to_thread it is not limited to a few at once, and Ctrl-C does not wait for it."""
-    future: Future[T] = Future()
-
-    def run() -> None:
-        if future.set_running_or_notify_cancel():
-            try:
-                future.set_result(call())
-            except Exception as error:  # it is raised again in the caller
-                future.set_exception(error)
-
-    threading.Thread(target=run, daemon=True).start()
-    return await asyncio.wrap_future(future)
 
 
 class CloudMachines:
@@ -136,14 +117,12 @@ class CloudMachines:
         """Log in to a machine. One that is new, or was just started, has some seconds to boot. Raises Unreachable."""
         remembered = self.files.known_hosts(target.name)
         is_booting = target.name in self._launched or not remembered.exists()
-        deadline = time.monotonic() + (seconds if is_booting else 0)
-        while True:
+        async for _ in Attempts(seconds if is_booting else 0, POLL_SECONDS):
             try:
                 return await self._login(ssh, target, remembered, is_booting=is_booting)
             except (Unreachable, ScriptFailed) as error:
-                if time.monotonic() >= deadline:
-                    raise Unreachable(f"{error}. Check that machines.allowFrom has your address, and the machine's console") from error
-            await asyncio.sleep(POLL_SECONDS)
+                failure = error
+        raise Unreachable(f"{failure}. Check that machines.allowFrom has your address, and the machine's console") from failure
 
     async def _login(self, ssh: SshClient, target: Target, remembered: Path, *, is_booting: bool) -> Connection:
         """A console's output does not keep the keys for ever, so those of the last login stand in."""

@@ -11,9 +11,10 @@ from moorings_core.ports.machines import SERVER
 from moorings_core.terminal.plan_review import Review
 from moorings_core.terminal.plans import Method, Plan, PlanStep
 from moorings_core.terminal.progress import say, step
+from moorings_core.threads import in_thread
 
 from . import host_setup
-from .cloud_machines import CloudMachines, in_thread
+from .cloud_machines import CloudMachines
 from .cluster_text import ClusterFile
 from .deletion_losses import objects_step
 from .errors import Refused, StepFailed, listing

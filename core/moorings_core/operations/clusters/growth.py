@@ -14,11 +14,12 @@ from moorings_core.ports.machines import NODE, SERVER
 from moorings_core.ports.provisioning import CloudResource, ClusterSettings
 from moorings_core.terminal.plans import Method, PlanStep
 from moorings_core.terminal.progress import say, step
+from moorings_core.threads import in_thread
 from moorings_core.values.taints import parse_taint
 
 from . import host_setup
 from .api_access import ApiAccess
-from .cloud_machines import CloudMachines, in_thread
+from .cloud_machines import CloudMachines
 from .cluster_text import completed, has_own_etcd
 from .errors import Refused
 from .etcd import lost_members

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import fcntl
 import os
 import shutil
-import subprocess
 import tempfile
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
@@ -14,7 +12,7 @@ from pathlib import Path
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
-from moorings_core import atomic_files
+from moorings_core import atomic_files, file_lock, programs
 
 from .errors import Refused
 
@@ -56,7 +54,7 @@ def public_key(identity: Path) -> str:
         words = beside.read_text(errors="replace").split()
     else:
         command = ["ssh-keygen", "-y", "-P", "", "-f", str(identity)]
-        words = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60).stdout.split()
+        words = programs.run(command, check=False, timeout=60).stdout.split()
     if len(words) < 2 or not words[1].startswith("AAAA"):
         raise Refused(f"the public key of {identity} can't be read: check machines.ssh.identityFile, or put the public key in {beside}")
     return " ".join(words[:2])
@@ -72,10 +70,8 @@ def work_directory(cluster: str, *, is_exclusive: bool) -> Iterator[Path]:
         if is_exclusive:
             _root().mkdir(parents=True, exist_ok=True, mode=0o700)
             lock = stack.enter_context((_root() / f".{cluster}.lock").open("a+"))
-            try:
-                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except BlockingIOError:
-                raise Refused(f"another command is changing the cluster {cluster}: wait until it has finished") from None
+            if not file_lock.try_exclusive(lock):
+                raise Refused(f"another command is changing the cluster {cluster}: wait until it has finished")
             lock.seek(0)
             if (previous := Path(lock.read())).is_absolute() and previous.name.startswith(WORK_PREFIX):
                 shutil.rmtree(previous, ignore_errors=True)

@@ -15,9 +15,10 @@ from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.machines import HostConfig
 from moorings_core.terminal.progress import say
+from moorings_core.threads import in_thread
 
 from .api_access import ApiAccess
-from .cloud_machines import CloudMachines, in_thread
+from .cloud_machines import CloudMachines
 from .cluster_text import ClusterFile
 from .errors import Refused, listing
 from .host_facts import read_facts

@@ -16,8 +16,8 @@ from moorings_core.config import installation
 from moorings_core.terminal.plan_review import Review
 from moorings_core.terminal.plans import Method, Plan, PlanStep
 from moorings_core.terminal.progress import say, step
+from moorings_core.threads import in_thread
 
-from .cloud_machines import in_thread
 from .cluster_text import ClusterFile
 from .errors import NotCreated, Refused, StepFailed, listing
 from .host_setup import install_packages

@@ -74,7 +74,7 @@ def find() -> str:
     candidates = (shutil.which(COPIED_RESTIC), *(shutil.which("restic", path=directory) for directory in programs.SEARCH.split(os.pathsep)))
     problem = "restic is not installed"
     for path in dict.fromkeys(filter(None, candidates)):  # the distribution's old one may come first
-        output = subprocess.run([path, "version"], capture_output=True, text=True, errors="replace", check=False).stdout
+        output = programs.run([path, "version"], timeout=programs.GENEROUS_SECONDS, check=False).stdout
         if re.match(RECENT_RESTIC, output):
             return path
         match = re.match(r"restic [0-9.]+", output)

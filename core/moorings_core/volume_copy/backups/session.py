@@ -8,11 +8,12 @@ import json
 import os
 import time
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from pathlib import Path
 
+from moorings_core import file_lock
 from moorings_core.component_helpers.volume_backups import is_directory
 from moorings_core.config import named_paths
+from moorings_core.polling import poll
 from moorings_core.ports.objects import Object
 from moorings_core.volume_copy.tree import root_of
 
@@ -98,10 +99,7 @@ class Session:
         `restic unlock` sends SIGHUP to the PID in a lock with its own host name. In a PID namespace that reaches no process of the node.
         """
         fcntl.flock(users, fcntl.LOCK_UN)
-        deadline = time.monotonic() + seconds
-        while not (is_alone := _try_exclusive(users)) and time.monotonic() < deadline:
-            time.sleep(0.2)
-        if is_alone:
+        if poll(lambda: file_lock.try_exclusive(users), seconds, 0.2):
             self.restic.run(Call(["unlock"], hides_processes=True))
         fcntl.flock(users, fcntl.LOCK_SH)
 
@@ -120,10 +118,3 @@ class Session:
             raise JobFailed("RepositoryNotFound", f"the directory {directory} does not exist on {self.place.node}: {advice}")
         if may_create and not (directory / "config").exists() and set(os.listdir(directory)) - OWN_NAMES:
             raise JobFailed("RepositoryNotFound", f"{directory} has other files and is no repository: name a new directory below it")
-
-
-def _try_exclusive(descriptor: int) -> bool:
-    with suppress(BlockingIOError):
-        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        return True
-    return False

@@ -25,7 +25,7 @@ from moorings_core.controllers.volumes.moves.state import patch, users_of
 from moorings_core.controllers.volumes.pv_claim_binder import SELECTED_NODE
 from moorings_core.ports.client import Create, ObjectList
 from moorings_core.ports.errors import AlreadyExists, ApiError, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, is_deleting
 
 from .state import TaskState
 
@@ -38,7 +38,7 @@ SNAPSHOT_ERROR_SECONDS = 60.0
 def begin(state: TaskState) -> Result:
     """Choose the node that reads the volume."""
     claim, name = state.claim, state.spec["claimName"]
-    if claim is None or pods.is_terminating(claim):
+    if claim is None or is_deleting(claim):
         return state.fail("ClaimNotFound", f"claim {name} does not exist, or is being deleted")
     volume = state.view.get(PERSISTENT_VOLUMES, claim["spec"].get("volumeName") or "")
     if volume is None or not _is_bound(claim) or (volume["spec"].get("claimRef") or {}).get("uid") != claim["metadata"]["uid"]:
@@ -92,7 +92,7 @@ def lost_source(state: TaskState) -> str:
     """Return why the volume that is being read no longer counts, or ""."""
     if state.status["snapshot"].get("volume"):
         return "" if state.own_claim(state.name_of(SNAPSHOT)) else "the temporary claim was deleted"
-    if state.claim is None or pods.is_terminating(state.claim):
+    if state.claim is None or is_deleting(state.claim):
         return "the claim was deleted"
     return "" if state.claim["spec"].get("volumeName") == state.status["volume"] else "the claim was moved to another volume meanwhile"
 
@@ -107,7 +107,7 @@ def finish(state: TaskState) -> Result:
 def clean_up(state: TaskState) -> Result | None:
     """Delete the temporary claim, then the snapshot. Return None when both are gone."""
     if (copy := state.own_claim(state.name_of(SNAPSHOT))) is not None:
-        deletion = [] if pods.is_terminating(copy) else [writes.delete(PERSISTENT_VOLUME_CLAIMS, copy)]
+        deletion = [] if is_deleting(copy) else [writes.delete(PERSISTENT_VOLUME_CLAIMS, copy)]
         return Result(unretained(state, copy) or deletion)
     if "startTime" not in state.status or (state.status.get("snapshot") or {}).get("unused"):
         return None
@@ -116,7 +116,7 @@ def clean_up(state: TaskState) -> Result | None:
         return Result(reads=[_snapshot_read(state)])
     if isinstance(snapshot, ApiError) and not isinstance(snapshot, NotFound):
         raise snapshot
-    if isinstance(snapshot, dict) and move_of(snapshot) == state.uid and not pods.is_terminating(snapshot):
+    if isinstance(snapshot, dict) and move_of(snapshot) == state.uid and not is_deleting(snapshot):
         return _unretained_content(state, snapshot) or state.do([writes.delete(VOLUME_SNAPSHOTS, snapshot)])
     return None
 

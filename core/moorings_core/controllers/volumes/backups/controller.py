@@ -16,7 +16,7 @@ from moorings_core.controllers.volumes.moves import placement
 from moorings_core.controllers.volumes.moves.state import patch
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
-from moorings_core.ports.objects import Object, Resource, key_of
+from moorings_core.ports.objects import Object, Resource, is_deleting, key_of
 from moorings_core.ports.simulation import SIMULATED
 
 from . import backup, restore
@@ -61,7 +61,7 @@ class BackupTaskController:
         if not all(each in view.caches and view.caches[each].has_index(UNFINISHED) for each in (resource, BACKUP_REPOSITORIES)):
             return Result(requeue_after=1.0)
         task = view.get(resource, key[1], key[0])
-        if task is None or pods.is_terminating(task):
+        if task is None or is_deleting(task):
             return Result()
         state = TaskState(task, view, now)
         if is_finished(task):
@@ -151,7 +151,7 @@ def _keep_mover(state: TaskState, claims: Sequence[str]) -> Result:
         pod = mover_pod(state.metadata(state.status["pod"]), state.status["node"], claims)
         return state.do([Intent(Create(PODS, pod), ignored_errors=(AlreadyExists,))])
     (pod, *_) = state.movers
-    if pods.is_finished(pod) and not pods.is_terminating(pod):
+    if pods.is_finished(pod) and not is_deleting(pod):
         return state.do([writes.delete(PODS, pod)])
     if not state.report and timestamps.since(pod["metadata"]["creationTimestamp"], state.now) > SILENT_SECONDS:
         return state.fail("TimedOut", f"the agent of {state.status['node']} has not started the task: its release may not support backups")
@@ -167,7 +167,7 @@ def _is_node_gone(state: TaskState) -> bool:
 
 
 def _clean_up(state: TaskState) -> Result:
-    if deletions := [writes.delete(PODS, pod) for pod in state.movers if not pods.is_terminating(pod)]:
+    if deletions := [writes.delete(PODS, pod) for pod in state.movers if not is_deleting(pod)]:
         return Result(deletions)
     if state.resource == VOLUME_BACKUPS:
         series = state.view.by_index(VOLUME_BACKUPS, SERIES, next(iter(_series(state.task))))

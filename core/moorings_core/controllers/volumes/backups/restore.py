@@ -17,7 +17,7 @@ from moorings_core.controllers.volumes.moves.placement import ZONE, name_of, nod
 from moorings_core.controllers.volumes.moves.preflight import Refused, Wanted
 from moorings_core.controllers.volumes.moves.state import patch
 from moorings_core.controllers.volumes.pv_claim_binder import NO_PROVISIONER, SELECTED_NODE
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, is_deleting
 
 from .backup import unretained
 from .state import TaskState
@@ -59,7 +59,7 @@ def mounted_claims(state: TaskState) -> list[str]:
 
 def lost_target(state: TaskState) -> str:
     """Return why the volume that is being written no longer counts, or ""."""
-    return "the claim was deleted" if state.claim is None or pods.is_terminating(state.claim) else ""
+    return "the claim was deleted" if state.claim is None or is_deleting(state.claim) else ""
 
 
 def finish(state: TaskState) -> Result:
@@ -67,7 +67,7 @@ def finish(state: TaskState) -> Result:
     if lost := lost_target(state):
         return state.fail("ClaimNotFound", lost)
     if state.movers:
-        return state.do(writes.delete(PODS, pod) for pod in state.movers if not pods.is_terminating(pod))
+        return state.do(writes.delete(PODS, pod) for pod in state.movers if not is_deleting(pod))
     if (claim := state.own_claim(state.spec["claimName"])) is not None:
         owners = [owner for owner in claim["metadata"].get("ownerReferences") or () if owner["uid"] != state.uid]
         release = {"annotations": {HOLD: None}, "labels": {MOVE: None}, "ownerReferences": owners or None}
@@ -86,7 +86,7 @@ def clean_up(state: TaskState) -> Result | None:
     if intents := unretained(state, claim):
         return state.do(intents)
     is_foreign_volume = state.status.get("reason") == "ClaimExists"
-    if _waiting_pods(state) or is_foreign_volume or pods.is_terminating(claim):
+    if _waiting_pods(state) or is_foreign_volume or is_deleting(claim):
         return Result(requeue_after=WAITING_POD_SECONDS)
     return state.do([writes.delete(PERSISTENT_VOLUME_CLAIMS, claim)])
 

@@ -7,13 +7,13 @@ from datetime import datetime, timedelta
 
 from moorings_core.client.resources import BACKUP_SCHEDULES, VOLUME_BACKUPS
 from moorings_core.component_helpers.volume_backups import COMPLETED, is_finished
-from moorings_core.controllers import pods, timestamps, writes
+from moorings_core.controllers import timestamps, writes
 from moorings_core.controllers.controller_ref import reference_to
 from moorings_core.controllers.cron_schedule import Schedule
 from moorings_core.controllers.framework import Intent, PendingEvent, Result, View, Watch, WorkKey
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
-from moorings_core.ports.objects import Object, Resource, key_of
+from moorings_core.ports.objects import Object, Resource, is_deleting, key_of
 
 OF_SCHEDULE = "backup schedule"
 OVERDUE_SECONDS = 3600
@@ -40,7 +40,7 @@ class BackupScheduleController:
         if not all(each in view.caches and view.caches[each].has_index(OF_SCHEDULE) for each in (BACKUP_SCHEDULES, VOLUME_BACKUPS)):
             return Result(requeue_after=1.0)
         schedule = view.get(BACKUP_SCHEDULES, key[1], key[0])
-        if schedule is None or pods.is_terminating(schedule):
+        if schedule is None or is_deleting(schedule):
             return Result()
         backups = view.by_index(VOLUME_BACKUPS, OF_SCHEDULE, schedule["metadata"]["uid"])
         status = _with_history(schedule.get("status") or {}, backups)

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from moorings_core.client.resources import POD_DISRUPTION_BUDGETS
 from moorings_core.controllers import pods, timestamps, writes
 from moorings_core.controllers.framework import Intent, View
-from moorings_core.ports.objects import Object, key_of, labels_of, name_of
+from moorings_core.ports.objects import Object, is_deleting, key_of, labels_of, name_of
 from moorings_core.scheme.selectors import from_label_selector
 
 from . import groups
@@ -54,7 +54,7 @@ def take(state: MoveState, users: Sequence[Object]) -> list[Intent]:
 
 def give_back(state: MoveState) -> list[Intent]:
     """Let the pods count by their readiness again, unless another move of the group still holds them."""
-    intents, names = [], {pod["metadata"]["name"] for pod in state.users if not pods.is_terminating(pod)}
+    intents, names = [], {pod["metadata"]["name"] for pod in state.users if not is_deleting(pod)}
     names -= {name_of(pod) for partner in groups.partners(state) if partner.hold for pod in partner.users}
     for budget in state.view.within(POD_DISRUPTION_BUDGETS, state.namespace):
         if names & _disrupted(budget).keys():
@@ -65,7 +65,7 @@ def give_back(state: MoveState) -> list[Intent]:
 
 def _selecting(view: View, users: Sequence[Object]) -> Iterator[tuple[Object, set[str]]]:
     """Yield each budget with the names of the healthy pods that count for it."""
-    healthy = [pod for pod in users if pods.is_ready(pod) and not pods.is_terminating(pod)]
+    healthy = [pod for pod in users if pods.is_ready(pod) and not is_deleting(pod)]
     keys = {key_of(pod).namespace for pod in healthy}
     keys |= {f"{key_of(pod).namespace}/{name}={value}" for pod in healthy for name, value in labels_of(pod).items()}
     for key in sorted(keys):

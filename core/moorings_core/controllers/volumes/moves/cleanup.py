@@ -23,9 +23,9 @@ from moorings_core.component_helpers.volume_moves import (
     is_former,
     role_of,
 )
-from moorings_core.controllers import pods, timestamps, writes
+from moorings_core.controllers import timestamps, writes
 from moorings_core.controllers.framework import Intent
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, is_deleting
 
 from .objects import SNAPSHOT
 from .state import NEW, MoveState, patch
@@ -37,20 +37,20 @@ UNMARKED: Object = {"annotations": dict.fromkeys((ROLE, POLICY, INCOMPLETE, MOVE
 def replace_pods(state: MoveState) -> list[Intent]:
     """Delete the pods that can't have the new volume: their owners make new ones, which are scheduled beside it."""
     target = state.volume("target")
-    return [writes.delete(PODS, pod) for pod in (misplaced(state, target) if target else ()) if not pods.is_terminating(pod)]
+    return [writes.delete(PODS, pod) for pod in (misplaced(state, target) if target else ()) if not is_deleting(pod)]
 
 
 def drop_own(state: MoveState) -> list[Intent]:
     """Delete the move's pods and claims; the claims are protected until the pods have gone."""
     own = [(PODS, pod) for pod in state.movers]
     own += [(PERSISTENT_VOLUME_CLAIMS, claim) for part in (NEW, SNAPSHOT) if (claim := state.own_claim(part)) is not None]
-    return [writes.delete(resource, obj) for resource, obj in own if not pods.is_terminating(obj)]
+    return [writes.delete(resource, obj) for resource, obj in own if not is_deleting(obj)]
 
 
 def drop_snapshot_claim(state: MoveState) -> list[Intent]:
     """Delete the claim into which the snapshot was restored. The snapshot itself goes when the move ends."""
     claim = state.own_claim(SNAPSHOT)
-    return [writes.delete(PERSISTENT_VOLUME_CLAIMS, claim)] if claim is not None and not pods.is_terminating(claim) else []
+    return [writes.delete(PERSISTENT_VOLUME_CLAIMS, claim)] if claim is not None and not is_deleting(claim) else []
 
 
 def settle_switched(state: MoveState) -> list[Intent]:

@@ -16,7 +16,7 @@ from moorings_core.controllers.framework import LiveRead, Result, View, Watch, W
 from moorings_core.controllers.volumes.attachdetach import claim_keys
 from moorings_core.controllers.volumes.mover_objects import BY_CLAIM, BY_MOVE, made_by
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Object, Resource, key_of
+from moorings_core.ports.objects import Object, Resource, is_deleting, key_of
 
 from . import budgets, cleanup, groups, hold, placement, start, switch
 from .objects import SNAPSHOT
@@ -60,25 +60,21 @@ class VolumeMoveController:
             return _resume(state)
         if phase in (moves.SWITCHING, moves.FAILED) and switch.has_switched(state):  # also where the answer to that write was lost
             return state.update(phase=moves.RESUMING, message="", switchTime=timestamps.stamp(now))
-        if phase == moves.FAILED or pods.is_terminating(move):
+        if phase == moves.FAILED or is_deleting(move):
             return _undo(state)
         return start.pending(state) if phase == moves.PENDING else _advance(state, phase)
 
 
 def _advance(state: MoveState, phase: str) -> Result:
     source, target = state.volume("source"), state.volume("target")
-    if state.claim is None or pods.is_terminating(state.claim) or source is None:
+    if state.claim is None or is_deleting(state.claim) or source is None:
         return state.fail("the claim or its volume was deleted")
     if phase in (moves.PROVISIONING, moves.COPYING) and (intents := groups.track_stall(state)):
         return state.do(intents)
     if phase == moves.PROVISIONING:
         return start.provisioning(state, source)
     new = state.own_claim(NEW)
-    if (
-        target is None
-        or pods.is_terminating(target)
-        or (not state.spec.get("discardChanges") and (new is None or pods.is_terminating(new)))
-    ):
+    if target is None or is_deleting(target) or (not state.spec.get("discardChanges") and (new is None or is_deleting(new))):
         return state.fail("the new volume or its claim was deleted")
     if phase == moves.SWITCHING:
         return switch.switching(state, source, target)
@@ -98,9 +94,9 @@ def _resume(state: MoveState) -> Result:
         return waiting
     if phase_of(state.move) == moves.COMPLETED and (intents := cleanup.start_expiry(state)):
         return state.do(intents)
-    if phase_of(state.move) == moves.COMPLETED or pods.is_terminating(state.move):
+    if phase_of(state.move) == moves.COMPLETED or is_deleting(state.move):
         return _finish(state)
-    ready = sum(pods.is_ready(pod) and not pods.is_terminating(pod) for pod in state.users)
+    ready = sum(pods.is_ready(pod) and not is_deleting(pod) for pod in state.users)
     is_expected = state.users or timestamps.since(state.status.get("switchTime"), state.now) < GONE_SECONDS
     if ready < min(state.status.get("readyPods", 0), len(state.users) or 1) and (is_expected or _has_unscheduled_pod(state)):
         return state.wait(f"waits for its pods to be Ready; `moorings volume back -n {state.namespace} {state.spec['claimName']}` returns")

@@ -111,7 +111,7 @@ def _begin_hold(state: MoveState, target: Object) -> Result:
 
 
 def _count_ready(users: Sequence[Object]) -> int:
-    return sum(pods.is_ready(pod) and not pods.is_terminating(pod) for pod in users)
+    return sum(pods.is_ready(pod) and not is_deleting(pod) for pod in users)
 
 
 def _users_of_all(group: Sequence[MoveState]) -> list[Object]:

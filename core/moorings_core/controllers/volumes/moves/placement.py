@@ -25,7 +25,7 @@ from moorings_core.component_helpers.volume_moves import READ_ON, annotation
 from moorings_core.component_helpers.volume_nodes import is_node_path, reaches
 from moorings_core.controllers import conditions
 from moorings_core.controllers.framework import View
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of, name_of
 from moorings_core.scheme.selectors import from_label_selector
 from moorings_core.values.quantity import render
 
@@ -96,11 +96,6 @@ def check_relocation(users: Sequence[Object], moved_claim: str, node: Object, vi
                 )
 
 
-def name_of(obj: Object) -> str:
-    """Return the name of an object."""
-    return str(obj["metadata"]["name"])
-
-
 def class_of_capacity(capacity: Object) -> Iterable[str]:
     """Index function."""
     return (capacity["storageClassName"],)
@@ -135,9 +130,12 @@ def _candidates(spec: Object, wanted: Wanted, users: Sequence[Object], readers: 
     topologies = (wanted.storage_class or {}).get("allowedTopologies") or ()
     filters = (
         (lambda node: spec.get("nodeName") in (None, name_of(node)), f"is named {spec.get('nodeName')}: `kubectl get nodes`"),
-        (lambda node: spec.get("zone") in (None, _labels(node).get(ZONE)), f"is in zone {spec.get('zone')}: `kubectl get nodes -L {ZONE}`"),
+        (
+            lambda node: spec.get("zone") in (None, labels_of(node).get(ZONE)),
+            f"is in zone {spec.get('zone')}: `kubectl get nodes -L {ZONE}`",
+        ),
         (lambda node: wanted.volume is None or reaches(node, wanted.volume), "reaches the former volume: `kubectl get nodes`"),
-        (lambda node: allows_topology(topologies, _labels(node)), "is in the class' allowedTopologies: `kubectl describe storageclass`"),
+        (lambda node: allows_topology(topologies, labels_of(node)), "is in the class' allowedTopologies: `kubectl describe storageclass`"),
         (lambda node: conditions.is_true(node, "Ready"), "is Ready: `kubectl get nodes`"),
         (lambda node: _has_driver(node, wanted.driver, view), f"has the CSI driver {wanted.driver}: `kubectl describe csinodes`"),
         (lambda node: name_of(node) in readers or _takes(node, users), "would take the claim's pods: see their nodeSelector and taints"),
@@ -166,7 +164,7 @@ def _with_room(
         return preferred[0], ""
     name = name_of(wanted.storage_class)
     published = view.by_index(CSI_STORAGE_CAPACITIES, BY_CLASS, name)
-    capacities = [each for each in published if _labels(each).get(CAPACITY_DRIVER, wanted.driver) == wanted.driver]
+    capacities = [each for each in published if labels_of(each).get(CAPACITY_DRIVER, wanted.driver) == wanted.driver]
     enough = [each for each in capacities if _free(each, taken) >= size(wanted.size)]
     if found := next(_placed(preferred, enough), None):
         return found[0], name_of(found[1])
@@ -181,13 +179,9 @@ def _with_room(
 
 def _placed(nodes: Sequence[Object], capacities: Sequence[Object]) -> Iterator[tuple[Object, Object]]:
     selectors = [(from_label_selector(each["nodeTopology"]), each) for each in capacities if each.get("nodeTopology") is not None]
-    return ((node, each) for node in nodes for selector, each in selectors if selector.matches(_labels(node)))
+    return ((node, each) for node in nodes for selector, each in selectors if selector.matches(labels_of(node)))
 
 
 def _free(capacity: Object, taken: Mapping[str, int]) -> int:
     largest = size(str(capacity.get("maximumVolumeSize") or capacity.get("capacity") or "0"))
     return max(min(largest, size(str(capacity.get("capacity") or largest)) - taken.get(name_of(capacity), 0)), 0)
-
-
-def _labels(obj: Object) -> Mapping[str, str]:
-    return obj["metadata"].get("labels") or {}
