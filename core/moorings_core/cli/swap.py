@@ -85,7 +85,7 @@ def _drain_option(default: float, meaning: str) -> Callable[[Verb], Verb]:
     return click.option("--drain", default=default, show_default=True, callback=checked_seconds, help=meaning)
 
 
-@_swap_verb("network", 60.0, Waiver.SKIP_PROBES, Waiver.ALLOW_UNOWNED_PODS, Waiver.ALLOW_PARTITION)
+@_swap_verb("network", 60.0, Waiver.SKIP_PROBES, Waiver.ALLOW_UNOWNED_PODS, Waiver.ALLOW_PARTITION, Waiver.ALLOW_STRANDING)
 @click.option("--mtu", metavar="BYTES|auto", help="the MTU of pods, including running pods")
 @FORCE
 @click.option("--drain", type=click.IntRange(1, 86400), help="seconds to drain one node in a swap to or from external  [default: 300]")

@@ -6,7 +6,7 @@ Room and affinity between pods are not predicted. The health check after the dra
 from __future__ import annotations
 
 import json
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from moorings_core.ports.losses import Loss, LossKind, ObjectName, Waiver
@@ -35,8 +35,10 @@ class Placement:
         self._local: dict[str, list[Object]] = defaultdict(list)
         self._by_affinity: dict[str, list[Object]] = defaultdict(list)
         self._by_claim: dict[Key, Object] = {}
+        self._ready = Counter[str]()
+        self._ailing: set[str] = set()
         for pod in filter(is_evictable, pods):
-            self._pods[pod["spec"].get("nodeName", "")].append(pod)
+            self._add_pod(pod)
         hosts = {host: name for name, node in self.nodes.items() for host in (name, labels_of(node).get(HOSTNAME, name))}
         for volume in volumes:
             claim = _claim_of(volume)
@@ -94,6 +96,29 @@ class Placement:
         ]
         return [loss for loss in losses if loss.objects]
 
+    def restart_losses(self, pods: Iterable[Object]) -> list[Loss]:
+        """Return what evictions cost even if a node admits the new pods. An emptyDir is scratch space, so it needs no flag."""
+        evicted = [pod for pod in pods if owner_of(pod) and _is_live(pod)]
+        scratch = [ObjectName.of("Pod", pod) for pod in evicted if any("emptyDir" in volume for volume in pod["spec"].get("volumes") or ())]
+        serving = [pod for pod in evicted if is_ready(pod) and _owner_uid(pod) in self._ailing]
+        counts = Counter(map(_owner_uid, serving))
+        last = [ObjectName.of("Pod", pod) for pod in serving if counts[_owner_uid(pod)] == self._ready[_owner_uid(pod)]]
+        advice = "their other replicas are not Ready, so new ones may not start either"
+        return [
+            Loss(LossKind.POD, "the last Ready replicas", last, advice, Waiver.ALLOW_STRANDING),
+            Loss(LossKind.DATA, "the emptyDir volumes of", scratch),
+        ]
+
+    def _add_pod(self, pod: Object) -> None:
+        node = pod["spec"].get("nodeName", "")
+        self._pods[node].append(pod)
+        if not _is_live(pod) or owner_of(pod).get("kind") in (None, "Job"):
+            return
+        if is_ready(pod):
+            self._ready[_owner_uid(pod)] += 1
+        elif is_ready(self.nodes.get(node, {})):  # a pod without a working node tells nothing about its successors
+            self._ailing.add(_owner_uid(pod))
+
     def _staying(self, gone: Collection[str]) -> list[Object]:
         nodes = [*filter(_is_open, self.nodes.values()), *self._arrivals]
         return [node for node in nodes if name_of(node) not in gone]
@@ -104,7 +129,7 @@ class Placement:
         return [
             Loss(LossKind.NODE, "the last node that can run", homeless, waiver=Waiver.ALLOW_STRANDING),
             Loss(LossKind.POD, "the pods", unowned, "no controller would recreate them", Waiver.ALLOW_UNOWNED_PODS),
-            *scratch_losses(pods),
+            *self.restart_losses(pods),
         ]
 
     def _last_place(self, name: str) -> str:
@@ -124,13 +149,6 @@ class Placement:
                 verdicts[needs] = not is_pinned and any(_admits(node, pod, volumes) for node in nodes)
             if not verdicts[needs]:
                 yield pod
-
-
-def scratch_losses(pods: Iterable[Object]) -> list[Loss]:
-    """Return the emptyDir volumes that evictions delete. Kubernetes promises them only for the life of a pod, so no flag is needed."""
-    evicted = [pod for pod in pods if is_evictable(pod) and owner_of(pod) and _is_live(pod)]
-    names = [ObjectName.of("Pod", pod) for pod in evicted if any("emptyDir" in volume for volume in pod["spec"].get("volumes") or ())]
-    return [Loss(LossKind.DATA, "the emptyDir volumes of", names)] if names else []
 
 
 def is_evictable(pod: Object) -> bool:
@@ -160,6 +178,10 @@ def _admits(node: Object, pod: Object, volumes: Iterable[Object]) -> bool:
 
 def _node_affinity(pod: Object) -> Object:
     return (pod["spec"].get("affinity") or {}).get("nodeAffinity") or {}
+
+
+def _owner_uid(pod: Object) -> str:
+    return str(owner_of(pod).get("uid", ""))
 
 
 def _is_open(node: Object) -> bool:

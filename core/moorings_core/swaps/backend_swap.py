@@ -19,7 +19,7 @@ CANCELLED = "Cancelled"
 STEP_FAILED = "StepFailed"
 UNVERIFIED = (Waiver.SKIP_PROBES, Waiver.SKIP_HEALTH_CHECK)
 FORCED = {
-    "network": (*UNVERIFIED, Waiver.ALLOW_UNOWNED_PODS, Waiver.ALLOW_PARTITION),
+    "network": (*UNVERIFIED, Waiver.ALLOW_UNOWNED_PODS, Waiver.ALLOW_PARTITION, Waiver.ALLOW_STRANDING),
     "services": UNVERIFIED,
     "dns": (*UNVERIFIED, Waiver.ALLOW_DNS_LOSS),
     "storage": (Waiver.ALLOW_UNOWNED_PODS,),

@@ -8,7 +8,7 @@ from moorings_core.client import resources
 from moorings_core.client.cloud_view import ingress_of
 from moorings_core.client.paging import all_of
 from moorings_core.component_helpers import egress_addresses
-from moorings_core.component_helpers.node_removal import scratch_losses
+from moorings_core.component_helpers.node_removal import Placement
 from moorings_core.config.parameters import capabilities, declaration, is_routed_outside
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.client import Client
@@ -69,9 +69,9 @@ async def _of_network(client: Client, source: Choice, target: Choice) -> AsyncIt
     if Capability.EGRESS_ADDRESSES in gap.missing:
         yield await _egress_loss(client, gap.doubt)
     if drains_nodes("network", source, target):
-        nodes = {name_of(node) for node in await all_of(client, resources.NODES, labels=REAL_NODES) if runs_port(node, "network")}
-        pods = [pod for pod in await all_of(client, resources.PODS) if pod["spec"].get("nodeName") in nodes]
-        for loss in scratch_losses([pod for pod in pods if not pod["spec"].get("hostNetwork")]):
+        placement = Placement(await all_of(client, resources.NODES), await all_of(client, resources.PODS), ())
+        pods = placement.pods_on(name for name, node in placement.nodes.items() if runs_port(node, "network"))
+        for loss in placement.restart_losses(pod for pod in pods if not pod["spec"].get("hostNetwork")):
             yield loss
 
 

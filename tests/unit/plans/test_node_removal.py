@@ -54,3 +54,13 @@ def test_a_removed_label_keeps_pods_running_and_a_taint_evicts_them():
     assert summary(placement.relabelling_losses("b1", {"gpu": None})) == [(None, "default/trainer")]
     losses = placement.relabelling_losses("b1", {}, [{"key": "reserved", "effect": "NoExecute"}])
     assert (Waiver.ALLOW_STRANDING, "default/trainer") in summary(losses)
+
+
+def test_a_second_drain_spares_the_replica_that_the_first_has_left():
+    def losses(**other):
+        pods = [pod("web-0", node="b1", ready=True, owner=OWNER), pod("web-1", owner=OWNER, **other)]
+        return summary(Placement([*NODES, node("down", ready=False)], pods, ()).losses(["b1"]))
+
+    assert losses(node="a1", ready=False) == [(Waiver.ALLOW_STRANDING, "default/web-0")]
+    assert not losses(node="a1", ready=True)
+    assert not losses(node="down", ready=False)
