@@ -86,7 +86,7 @@ class LibvirtProvisioner:
         size = TYPE.fullmatch(pool.type)
         if size is None:
             return {}
-        wanted = (int(size[1]), quantity.parse(size[2]))
+        wanted = (int(size[1]), quantity.to_int(size[2]))
         members = [domain for _, domain, _ in self._domains() if domain.owner and domain.owner.pool == pool.name]
         return {domain.name: [f"the type {domain.type}"] for domain in members if (domain.cpus, domain.memory) != wanted}
 

@@ -14,11 +14,11 @@ from moorings_core.controllers.framework import View
 from moorings_core.controllers.volumes.mover_objects import BY_CLAIM
 from moorings_core.controllers.volumes.moves import budgets
 from moorings_core.controllers.volumes.moves.controller import OF_CLAIM
-from moorings_core.controllers.volumes.moves.placement import MovePlan, name_of, plan_move
+from moorings_core.controllers.volumes.moves.placement import MovePlan, plan_move
 from moorings_core.controllers.volumes.moves.preflight import Refused, must_end_first
 from moorings_core.controllers.volumes.moves.state import users_of
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, name_of
 
 from .claim_groups import claim_groups
 

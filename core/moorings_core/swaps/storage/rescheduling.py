@@ -7,10 +7,10 @@ import asyncio
 from moorings_core.capacity import profiles, snapshot
 from moorings_core.capacity.cluster_copy import ClusterCopy
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUMES
-from moorings_core.controllers.volumes.moves.placement import MovePlan, name_of
+from moorings_core.controllers.volumes.moves.placement import MovePlan
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, name_of
 from moorings_core.scheduler.offline import OfflineScheduler
 
 TARGET = "storage.moorings.dev/move-target"

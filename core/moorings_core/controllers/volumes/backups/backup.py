@@ -19,13 +19,13 @@ from moorings_core.component_helpers.volume_moves import HOLD, annotation, move_
 from moorings_core.controllers import pods, timestamps, writes
 from moorings_core.controllers.framework import Intent, LiveRead, Result
 from moorings_core.controllers.volumes.mover_objects import BY_CLAIM, create_held_claim
-from moorings_core.controllers.volumes.moves.placement import name_of, reading_nodes
+from moorings_core.controllers.volumes.moves.placement import reading_nodes
 from moorings_core.controllers.volumes.moves.preflight import Refused, driver_of
 from moorings_core.controllers.volumes.moves.state import patch, users_of
 from moorings_core.controllers.volumes.pv_claim_binder import SELECTED_NODE
 from moorings_core.ports.client import Create, ObjectList
 from moorings_core.ports.errors import AlreadyExists, ApiError, NotFound
-from moorings_core.ports.objects import Object, is_deleting
+from moorings_core.ports.objects import Object, is_deleting, name_of
 
 from .state import TaskState
 

@@ -16,7 +16,7 @@ from moorings_core.controllers.volumes.moves import placement
 from moorings_core.controllers.volumes.moves.state import patch
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
-from moorings_core.ports.objects import Object, Resource, is_deleting, key_of
+from moorings_core.ports.objects import Object, Resource, is_deleting, key_of, name_of
 from moorings_core.ports.simulation import SIMULATED
 
 from . import backup, restore
@@ -106,7 +106,7 @@ def _is_about_to_begin(task: Object) -> bool:
 
 def _begin_request(state: TaskState, repository: Object) -> Result:
     ready = [node for node in state.view.all(NODES) if conditions.is_true(node, "Ready")]
-    names = [placement.name_of(node) for node in ready if SIMULATED not in (node["metadata"].get("labels") or {})]
+    names = [name_of(node) for node in ready if SIMULATED not in (node["metadata"].get("labels") or {})]
     if wanted := state.spec.get("nodeName"):
         return state.prepare(wanted) if wanted in names else state.fail("NodeLost", f"no Ready node is named {wanted}")
     usual = (repository.get("status") or {}).get("node")

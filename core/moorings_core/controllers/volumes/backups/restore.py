@@ -13,11 +13,11 @@ from moorings_core.component_helpers.volume_moves import HOLD, MOVE, annotation,
 from moorings_core.controllers import pods, timestamps, writes
 from moorings_core.controllers.framework import Result, View
 from moorings_core.controllers.volumes.mover_objects import create_held_claim
-from moorings_core.controllers.volumes.moves.placement import ZONE, name_of, node_for_new_volume
+from moorings_core.controllers.volumes.moves.placement import ZONE, node_for_new_volume
 from moorings_core.controllers.volumes.moves.preflight import Refused, Wanted
 from moorings_core.controllers.volumes.moves.state import patch
 from moorings_core.controllers.volumes.pv_claim_binder import NO_PROVISIONER, SELECTED_NODE
-from moorings_core.ports.objects import Object, is_deleting
+from moorings_core.ports.objects import Object, is_deleting, name_of
 
 from .backup import unretained
 from .state import TaskState

@@ -24,11 +24,11 @@ from moorings_core.controllers import timestamps, writes
 from moorings_core.controllers.controller_ref import controller_of
 from moorings_core.controllers.framework import Result, View
 from moorings_core.controllers.volumes.pv_claim_binder import SELECTED_NODE
-from moorings_core.ports.objects import Object, uid_of
+from moorings_core.ports.objects import Object, name_of, uid_of
 
 from . import groups, hold, snapshot
 from .objects import create_claim, sides
-from .placement import name_of, plan_move
+from .placement import plan_move
 from .preflight import Refused
 from .state import NEW, MoveState, patch
 from .switch import reference

@@ -7,9 +7,8 @@ from moorings_core.component_helpers.volume_moves import HOLD, INCOMING, MOVED_F
 from moorings_core.component_helpers.volume_nodes import reaches
 from moorings_core.controllers.framework import Result
 from moorings_core.controllers.volumes.pv_claim_binder import OLD_PROVISIONER, PROVISIONER, SELECTED_NODE
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
-from .placement import name_of
 from .preflight import driver_of
 from .state import MoveState, patch
 
