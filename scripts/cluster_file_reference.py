@@ -15,6 +15,7 @@ from typing import NamedTuple
 
 from moorings_core.config.cluster_file import FIELDS
 from moorings_core.config.json_schema import SECTIONS
+from moorings_core.config.shape_descriptions import with_nested
 from moorings_core.config.yaml_reader import Schema, schema_of
 from moorings_core.ports.parameters import Declaration
 
@@ -125,7 +126,7 @@ def parameter_tables(path: str, descriptions: Descriptions) -> Iterator[str]:
     """Yield a table per backend of a section. Parameters that more than two backends have in common come first, in one table."""
     owners: dict[Row, list[str]] = defaultdict(list)
     for backend, declaration in declarations(PORTS[path]).items():
-        for parameter in declaration.parameters:
+        for parameter in with_nested(declaration):
             note = descriptions.get(f"{path}.parameters.{parameter.name}", Description("", "")).text
             meaning = f"{sentence(parameter.meaning)} {note}".strip()
             owners[f"`{parameter.name}`", parameter.type, "required" if parameter.required else parameter.default, meaning].append(backend)

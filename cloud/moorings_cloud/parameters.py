@@ -7,10 +7,30 @@ from collections.abc import Mapping
 from ipaddress import IPv4Network
 from typing import Any
 
+from moorings_core.bird.parameters import BGP
 from moorings_core.config import parameter_types
+from moorings_core.config.parameter_types import LABELS, TEXT, TEXTS, shaped
 from moorings_core.ports.parameters import Capability, Check, Declaration, Parameter, always
+from moorings_core.ports.shapes import Either, Field, Flag, ListOf, Number, Record, Whole, Words
+
+POOL = Record(
+    (
+        Field("name", TEXT, "the name by which Services ask for the pool", "pool-INDEX"),
+        Field("addresses", TEXTS, 'ranges, or "first-last"', required=True),
+        Field("autoAssign", Flag(), "Services that name no pool may get its addresses", "true"),
+        Field("avoidBuggyIPs", Flag(), "leave out addresses that end in .0 or .255", "false"),
+    )
+)
+ANNOUNCEMENT = Record(
+    (
+        *BGP.fields,
+        Field("communities", TEXTS, "the routes' communities, such as 64512:100"),
+        Field("localPref", Whole(0, (1 << 32) - 1), "the routes' local preference"),
+    )
+)
 
 
+@shaped(ListOf(Either((TEXT, POOL))))
 def _pools(value: Any) -> str:
     from .metal.pools import PoolError, parse_pools
 
@@ -21,6 +41,7 @@ def _pools(value: Any) -> str:
     return ""
 
 
+@shaped(TEXTS)
 def _egress_addresses(value: Any) -> str:
     from .metal.pools import PoolError, parse_ranges
 
@@ -31,11 +52,13 @@ def _egress_addresses(value: Any) -> str:
     return ""
 
 
+@shaped(LABELS)
 def _labels(value: Any) -> str:
     is_valid = isinstance(value, Mapping) and all(isinstance(text, str) for pair in value.items() for text in pair)
     return "" if is_valid else f'expected labels with strings as values, such as {{egress: "true"}}, got {value!r}'
 
 
+@shaped(ANNOUNCEMENT)
 def _bgp(value: Any) -> str:
     from moorings_core.ports.network import NetworkError
 
@@ -101,10 +124,12 @@ METAL = Declaration(
 )
 
 
+@shaped(Either((Flag(), Words(("auto", "prefixes", "none")))))
 def _aws_routes(value: Any) -> str:
     return "" if isinstance(value, bool) else parameter_types.one_of("auto", "prefixes", "none")(value)
 
 
+@shaped(TEXTS)
 def _list(value: Any) -> str:
     return "" if isinstance(value, list) else f"expected a list, got {value!r}"
 
@@ -116,9 +141,20 @@ AWS = Declaration(
         Parameter("subnets", "list of ids or names", "subnets for load balancers, one per zone", "found by tags", _list),
         Parameter("clusterName", "text", "NAME in the tags kubernetes.io/cluster/NAME", "the cluster's name", parameter_types.text),
         Parameter(
-            "loadBalancerClass", "text", "the class of Services to handle, in addition to Services without a class", "service.k8s.aws/nlb"
+            "loadBalancerClass",
+            "text",
+            "the class of Services to handle, in addition to Services without a class",
+            "service.k8s.aws/nlb",
+            shape=TEXT,
         ),
-        Parameter("tags", "mapping", "tags for all resources that are created for Services", "", parameter_types.mapping),
+        Parameter(
+            "tags",
+            "mapping",
+            "tags for all resources that are created for Services",
+            "",
+            parameter_types.mapping,
+            shape=Record(others=TEXT),
+        ),
         Parameter(
             "routes",
             "auto, true, prefixes or none",
@@ -138,6 +174,7 @@ AWS = Declaration(
 def _ipv4_range(longest: int, example: str) -> Check:
     """Return a check for ranges from /16 to a prefix length."""
 
+    @shaped(TEXT)
     def check(value: Any) -> str:
         try:
             valid = 16 <= IPv4Network(str(value)).prefixlen <= longest
@@ -168,18 +205,26 @@ AWS_MACHINES = Declaration(
 
 def _matches(kind: str, pattern: str) -> Check:
     """Return a check for texts that match a pattern as a whole."""
-    return lambda value: "" if re.fullmatch(pattern, str(value)) else f"expected {kind}, got {value!r}"
+
+    @shaped(TEXT)
+    def check(value: Any) -> str:
+        return "" if re.fullmatch(pattern, str(value)) else f"expected {kind}, got {value!r}"
+
+    return check
 
 
+@shaped(Either((Flag(), Words(("auto", "alias", "none")))))
 def _gce_routes(value: Any) -> str:
     return "" if isinstance(value, bool) else parameter_types.one_of("auto", "alias", "none")(value)
 
 
+@shaped(TEXTS)
 def _gce_tags(value: Any) -> str:
     valid = isinstance(value, list) and all(re.fullmatch(GCE_NAME, str(each)) for each in value)
     return "" if valid else f"expected a list of network tags such as [nodes], got {value!r}"
 
 
+@shaped(Number())
 def _rate(value: Any) -> str:
     valid = isinstance(value, int | float) and not isinstance(value, bool) and value > 0
     return "" if valid else f"expected a number above 0, got {value!r}"
@@ -239,6 +284,7 @@ GCE = Declaration(
 )
 
 
+@shaped(TEXT)
 def _gce_subnet_range(value: Any) -> str:
     try:
         valid = isinstance(value, str) and 8 <= IPv4Network(value).prefixlen <= 29
@@ -278,12 +324,28 @@ GCE_MACHINES = Declaration(
 )
 
 
+@shaped(Either((TEXTS, Record(others=TEXT))))
 def _hypervisors(value: Any) -> str:
     uris = list(value.values()) if isinstance(value, Mapping) else value
     valid = isinstance(uris, list) and uris and all(re.match(r"[a-z+]+://", str(uri)) for uri in uris)
     return "" if valid else f"expected a list of URIs such as [qemu+ssh://root@host-1/system], or {{name: URI}}, got {value!r}"
 
 
+MACHINE_PARAMETERS = (
+    Parameter("image", "text", "a volume in `pool`, or the path of a volume in another pool", "", parameter_types.text),
+    Parameter("template", "text", "a domain to copy", "a q35 machine", parameter_types.text),
+    Parameter("network", "text", "a network of libvirt, or bridge:NAME", "default, or the template's", parameter_types.text),
+    Parameter("cpus", "whole number", "a machine's processors", "2", parameter_types.whole(1, 1024)),
+    Parameter("memory", parameter_types.AMOUNT, "a machine's memory", "2Gi", parameter_types.amount(256 << 20)),
+    Parameter("disk", parameter_types.AMOUNT, "the size of a machine's disk", "20Gi", parameter_types.amount(1 << 30)),
+    Parameter("agent", "text", "the path of `moorings` in the image", "/opt/moorings/bin/moorings", parameter_types.text),
+    Parameter("cloudConfig", "mapping", "additional cloud-config", "", parameter_types.mapping),
+)
+"""What `machines` of LIBVIRT may have"""
+MACHINES = {parameter.name: parameter.check for parameter in MACHINE_PARAMETERS if parameter.check}
+
+
+@shaped(Record([Field(entry.name, parameter_types.shape_of(entry), entry.meaning, entry.default) for entry in MACHINE_PARAMETERS]))
 def _machines(value: Any) -> str:
     if not isinstance(value, Mapping):
         return f"expected a mapping such as {{image: debian-12.qcow2}}, got {value!r}"
@@ -292,17 +354,6 @@ def _machines(value: Any) -> str:
     return next((f"{name}: {wrong}" for name, given in value.items() if (wrong := MACHINES[name](given))), "")
 
 
-MACHINES: Mapping[str, Check] = {
-    "image": parameter_types.text,
-    "template": parameter_types.text,
-    "network": parameter_types.text,
-    "cpus": parameter_types.whole(1, 1024),
-    "memory": parameter_types.amount(256 << 20),
-    "disk": parameter_types.amount(1 << 30),
-    "agent": parameter_types.text,
-    "cloudConfig": parameter_types.mapping,
-}
-"""What `machines` of LIBVIRT may have"""
 LIBVIRT = Declaration(
     (
         Parameter("hypervisors", "list of URIs, or {name: URI}", "libvirt daemons, each a zone", "qemu:///system", _hypervisors),

@@ -6,28 +6,35 @@ import json
 import re
 from typing import Any
 
+from moorings_core.bird.parameters import BGP
 from moorings_core.config import parameter_types
+from moorings_core.config.parameter_types import TEXT, shaped
 from moorings_core.ports.network import NetworkError
 from moorings_core.ports.parameters import Capability, Declaration, Parameter, always
+from moorings_core.ports.shapes import Anything, Field, ListOf, Record, Text, Whole, Words
 
 MAX_CHAINED = 16
 LINK_NAME_BYTES = 15
 """Source: linux/if.h, IFNAMSIZ less the closing zero"""
 
 
+@shaped(TEXT)
 def _device(value: Any) -> str:
     right = 0 < len(str(value)) <= LINK_NAME_BYTES and not set(str(value)) & set("/ :")
     return "" if right else f"expected the name of an interface, at most {LINK_NAME_BYTES} characters, got {value!r}"
 
 
+@shaped(Words(("auto", "kernel", "userspace")))
 def _implementation(value: Any) -> str:
     return "" if value in ("auto", "kernel", "userspace") else f"expected auto, kernel or userspace, got {value!r}"
 
 
+@shaped(Whole(0, 128))
 def _block(value: Any) -> str:
     return "" if not value else parameter_types.whole(1, 128)(value)
 
 
+@shaped(BGP)
 def _bgp(value: Any) -> str:
     from .bgp import parse_config  # here: most clusters have no routers
 
@@ -38,6 +45,7 @@ def _bgp(value: Any) -> str:
     return ""
 
 
+@shaped(ListOf(Record((Field("type", Text(), "the plugin's file name", required=True),), others=Anything())))
 def _chained(value: Any) -> str:
     if not isinstance(value, list | tuple) or len(value) > MAX_CHAINED:
         return f"expected a list of at most {MAX_CHAINED} plugins, such as [{{type: tuning}}]"

@@ -6,7 +6,9 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from moorings_core.config import parameter_types
+from moorings_core.config.parameter_types import CLASS_TEXT, shaped
 from moorings_core.ports.parameters import Capability, Check, Declaration, Parameter
+from moorings_core.ports.shapes import Either, Field, Flag, Record
 
 from . import encryption
 
@@ -35,11 +37,18 @@ CSI_DRIVER = (
     Parameter("attach", parameter_types.TRUE_OR_FALSE, "volumes are attached to nodes before they are mounted", "", parameter_types.flag),
     Parameter("storageCapacity", parameter_types.TRUE_OR_FALSE, "the scheduler considers free capacity", "", parameter_types.flag),
 )
+CLASS_VALUE = Either((CLASS_TEXT, Record(others=CLASS_TEXT)))
+
+
+def class_shape(*switches: str) -> Record:
+    """Return the shape of the parameter `class`: text, except for the switches."""
+    return Record([Field(name, Flag(reads_text=True)) for name in switches], others=CLASS_VALUE)
 
 
 def class_parameter(*known: str) -> Parameter:
     """Return the parameter `class` of a backend whose StorageClasses have these parameters."""
 
+    @shaped(class_shape(*(name for name in known if name in ("thin", encryption.ENCRYPTED))))
     def check(value: Any) -> str:
         if wrong := parameter_types.mapping(value):
             return wrong
@@ -87,6 +96,7 @@ def _hostpath_capabilities(parameters: Mapping[str, Any]) -> set[Capability]:
     return found
 
 
+@shaped(Flag(reads_text=True))
 def _not_shared(value: Any) -> str:
     return (
         "only hostpath can be shared: these volumes have a file system that only one node can mount"
@@ -115,6 +125,7 @@ def _pool(shared: Check, of_class: Sequence[str] = ()) -> tuple[Parameter, ...]:
             "false",
             parameter_types.word_flag,
             in_class=True,
+            inherited=True,
         ),
         Parameter(
             "capacity", parameter_types.AMOUNT, "maximum size of all volumes together", "", parameter_types.amount(), shared=True, live=True
@@ -132,11 +143,17 @@ def _pool(shared: Check, of_class: Sequence[str] = ()) -> tuple[Parameter, ...]:
     )
 
 
-def _file_pool(fs_types: Sequence[str]) -> tuple[Parameter, ...]:
+def _file_pool(fs_types: Sequence[str], size_only_with: str = "") -> tuple[Parameter, ...]:
     own = "the pool's own file system, created in a file of size poolSize"
     return (
         Parameter(
-            "fsType", " or ".join(fs_types), "file system of volumes", fs_types[0], parameter_types.one_of(*fs_types, ""), in_class=True
+            "fsType",
+            " or ".join(fs_types),
+            "file system of volumes",
+            fs_types[0],
+            parameter_types.one_of(*fs_types, ""),
+            in_class=True,
+            inherited=True,
         ),
         Parameter("poolFsType", " or ".join(fs_types), own, "", parameter_types.one_of(*fs_types, ""), shared=True),
         Parameter(
@@ -145,6 +162,7 @@ def _file_pool(fs_types: Sequence[str]) -> tuple[Parameter, ...]:
             "size of the file that holds the pool's own file system",
             "",
             parameter_types.amount(SMALLEST_POOL),
+            only_with=size_only_with,
             shared=True,
             live=True,
         ),
@@ -153,7 +171,7 @@ def _file_pool(fs_types: Sequence[str]) -> tuple[Parameter, ...]:
 
 IMAGE = Declaration(
     (
-        *_file_pool(FS_TYPES),
+        *_file_pool(FS_TYPES, size_only_with="poolFsType"),
         *_pool(_not_shared, encryption.CLASS_PARAMETERS),
         *encryption.declared_parameters(),
         Parameter(
@@ -188,7 +206,7 @@ EXTERNAL = Declaration(
         ),
         *CLASS[1:],
         *CSI_DRIVER,
-        Parameter("class", "mapping", "parameters of the StorageClass", "", parameter_types.mapping),
+        Parameter("class", "mapping", "parameters of the StorageClass", "", parameter_types.mapping, shape=class_shape()),
         Parameter(
             "fsType", "text", "the StorageClass' parameter fsType, where `class` is not given", "", parameter_types.text, in_class=True
         ),

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from ipaddress import ip_address, ip_network
 from typing import Any
 
-from moorings_core.config.parameter_types import flag, mapping, one_of, whole
+from moorings_core.config.parameter_types import LABELS, TEXT, TEXTS, flag, mapping, one_of, shaped, whole
 from moorings_core.ports.objects import Object
 from moorings_core.ports.parameters import Capability, Declaration, Parameter, always
 
@@ -40,21 +40,25 @@ def namespace_ports(parameters: Mapping[str, Any]) -> int:
     return int(parameters.get("nodePortsPerNamespace") or max(len(port_range(parameters)) // 2, MAX_LISTENERS))
 
 
+@shaped(TEXT)
 def _ports(value: Any) -> str:
     found = re.fullmatch(r"([0-9]{1,5})-([0-9]{1,5})", str(value))
     return "" if found and 1024 <= int(found[1]) < int(found[2]) < 65536 else f"expected a range of ports above 1023, such as {NODE_PORTS}"
 
 
+@shaped(LABELS)
 def _texts_by_name(value: Any) -> str:
     return mapping(value) or (
         "" if all(isinstance(each, str) for each in value.values()) else 'expected texts as values: write "true", "1"'
     )
 
 
+@shaped(TEXT)
 def _secret(value: Any) -> str:
     return "" if re.fullmatch(r"[a-z0-9-]+/[a-z0-9.-]+", str(value)) else "expected NAMESPACE/NAME of a Secret"
 
 
+@shaped(TEXT)
 def _address(value: Any) -> str:
     try:
         ip_address(str(value))
@@ -63,6 +67,7 @@ def _address(value: Any) -> str:
     return ""
 
 
+@shaped(TEXTS)
 def _proxies(value: Any) -> str:
     if not isinstance(value, (list, tuple)) or len(value) > MAX_TRUSTED_PROXIES:
         return f"expected a list of at most {MAX_TRUSTED_PROXIES} addresses or ranges, such as [10.0.0.0/24]"
@@ -74,6 +79,7 @@ def _proxies(value: Any) -> str:
     return ""
 
 
+@shaped(TEXT)
 def _hsts(value: Any) -> str:
     is_valid = re.fullmatch(r"max-age=[0-9]{1,9}(; ?includeSubDomains)?(; ?preload)?", str(value))
     return "" if is_valid else 'expected "max-age=SECONDS", optionally followed by "; includeSubDomains" and "; preload"'

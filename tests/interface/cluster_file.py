@@ -4,7 +4,7 @@ import inspect
 
 from moorings_core.config import cluster_file
 
-NOT_CONSTRAINTS = {"$schema", "title", "description", "examples", "properties", "items", "additionalProperties"}
+NOT_CONSTRAINTS = {"$schema", "title", "description", "examples", "properties", "items", "additionalProperties", "allOf"}
 
 
 def items():
@@ -30,6 +30,8 @@ def _field_items(path, schema):
     yield path, facts
     for name, field in schema.get("properties", {}).items():
         yield from _field_items(f"{path}.{name}", field)
+    for rule in schema.get("allOf", ()):  # the types of one backend's parameters
+        yield from _field_items(f"{path}({rule['if']['properties']['backend']['const']})", rule["then"])
     if "items" in schema:
         yield from _field_items(f"{path}[]", schema["items"])
     other_fields = schema.get("additionalProperties", "object" in facts.get("type", ()))

@@ -15,15 +15,16 @@ from moorings_core.ports.network import NetworkError
 from moorings_core.scheme.selectors import LabelSelector
 
 from . import node_selectors
+from .parameters import BGP, NODE_ASN, PEER
 
 ASN, HOLD = 64512, 9
 BFD_INTERVAL = 100
 """Milliseconds between packets: a router is gone after three"""
 SHAPE = "{asn, nodeASNs: [{nodeSelector, asn}], hold, peers: [{address, asn, password, nodeSelector}]}"
 MAX_ENTRIES = 1000
-FIELDS = ("asn", "nodeASNs", "hold", "peers")
-NODE_ASN_FIELDS = ("nodeSelector", "asn")
-PEER_FIELDS = ("address", "asn", "password", "hold", "bfd", "ebgpMultihop", "nodeSelector")
+FIELDS = tuple(entry.name for entry in BGP.fields)
+NODE_ASN_FIELDS = tuple(entry.name for entry in NODE_ASN.fields)
+PEER_FIELDS = tuple(entry.name for entry in PEER.fields)
 
 
 @dataclass(frozen=True, slots=True)

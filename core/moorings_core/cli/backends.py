@@ -52,6 +52,7 @@ def _parameters(name: str) -> dict[str, list[Row]]:
     from moorings_core.config.backends import UnknownBackend, installed
     from moorings_core.config.json_schema import SECTIONS
     from moorings_core.config.parameters import declaration
+    from moorings_core.config.shape_descriptions import with_nested
 
     found: dict[str, list[Row]] = {}
     for section, port in SECTIONS.items():
@@ -60,7 +61,7 @@ def _parameters(name: str) -> dict[str, list[Row]]:
             path = f"{section}{'[]' if section in ('storage', 'addons') else ''}.parameters"
             found[path] = [
                 {"name": each.name, "type": each.type, "default": each.default or "-", "meaning": each.meaning}
-                for each in (own.parameters if own else ())
+                for each in (with_nested(own) if own else ())
             ]
     if not found:
         raise UnknownBackend("installed", name, sorted({each for port in SECTIONS.values() for each in installed(port)}))

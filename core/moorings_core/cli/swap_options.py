@@ -52,7 +52,7 @@ def parameter_patch(given: Sequence[str]) -> dict[str, Any]:
             place = place.setdefault(parent, {})
             if not isinstance(place, dict):
                 raise click.UsageError(f"--parameter {name}: {parent} is already set as a whole")
-        place[leaf] = _value(leaf, value) if equals else None
+        place[leaf] = _value([*parents, leaf], value) if equals else None
     return patch
 
 
@@ -63,17 +63,19 @@ def _path(name: str) -> list[str]:
     return [part.replace("\\.", ".") for part in parts]
 
 
-def _value(name: str, text: str) -> object:
-    """Read a value as YAML. Passwords stay text, and so does what JSON lacks, such as a date."""
+def _value(path: Sequence[str], text: str) -> object:
+    """Read a value as the cluster file would. A password is taken literally, and what JSON lacks, such as a date, is text."""
     import json
 
-    import yaml
-
+    from moorings_core.config import ConfigError
     from moorings_core.config.passwords import FIELD
+    from moorings_core.config.typed_text import parameter_value
 
-    if not text or name == FIELD:
+    if not text or path[-1] == FIELD:
         return text
+    name = ".".join(path)
     try:
-        return json.loads(json.dumps(yaml.safe_load(text), default=str, allow_nan=False))
-    except (yaml.YAMLError, ValueError, TypeError, RecursionError):
-        raise click.UsageError(f"--parameter {name}: the value is not valid YAML; write text as '{name}=\"TEXT\"'") from None
+        return json.loads(json.dumps(parameter_value(path, text), default=str, allow_nan=False))
+    except (ConfigError, ValueError, TypeError) as error:
+        reason = error.expected if isinstance(error, ConfigError) else "JSON has no such value"
+        raise click.UsageError(f"--parameter {name}: {reason}; write text as '{name}=\"TEXT\"'") from None

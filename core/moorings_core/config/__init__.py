@@ -6,10 +6,12 @@ field, and `cluster_file` is the file's schema. A new cluster's file has to pass
 ConfigMap kube-system/moorings of a running cluster; a `ports.cluster.ClusterConfig` goes out.
 """
 
+from pathlib import Path
+
 from .backends import UnknownBackend
 from .cluster_file import load_file, load_text, with_backend, with_cloud, with_lab, with_storage, with_store
 from .errors import ConfigError
-from .yaml_documents import read
+from .yaml_documents import read as read_stored
 
 __all__ = [
     "ConfigError",
@@ -17,9 +19,20 @@ __all__ = [
     "load_file",
     "load_text",
     "read",
+    "read_stored",
     "with_backend",
     "with_cloud",
     "with_lab",
     "with_storage",
     "with_store",
 ]
+
+
+def read(path: Path) -> str:
+    """Return the cluster file that a user gives a command, with its text as typed. Raises ConfigError, UnreadableText, OSError.
+
+    A file that a process already runs with takes `read_stored`, so that it keeps its values.
+    """
+    from .typed_text import as_typed  # here: agents read only stored files
+
+    return as_typed(read_stored(path), str(path))

@@ -211,7 +211,7 @@ def _disk(cursor: Cursor) -> int:
 
 def _port_range(cursor: Cursor) -> tuple[int, int]:
     low, dash, high = str(cursor.value()).partition("-")
-    if not (dash and low.isdigit() and high.isdigit() and 0 < int(low) <= int(high) < 65536):
+    if not (re.fullmatch(r"\d{1,9}-\d{1,9}", low + dash + high) and 0 < int(low) <= int(high) < 65536):
         raise cursor.fail(f"expected a range of ports such as 30000-32767, got {cursor.describe()}")
     return int(low), int(high)
 

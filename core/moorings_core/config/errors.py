@@ -12,6 +12,8 @@ from moorings_core.ports.errors import MooringsError
 NO_SPACE = re.compile(r"\s*(?:- +)*([A-Za-z][\w.-]*:)[^\s/:]")
 """A key whose value begins right after the colon"""
 QUOTES = "“”„‟‘’‚‛«»"
+_PASSWORD = re.compile(r"(password(?:': |[:=](?!')))\s*\S.*", re.IGNORECASE | re.DOTALL)
+"""In a mapping that a message quotes, or in a field whose space after the colon is missing"""
 
 
 class ConfigError(MooringsError):
@@ -20,6 +22,8 @@ class ConfigError(MooringsError):
     exit_code = 2
 
     def __init__(self, source: str, line: int, path: str, expected: str, others: Sequence[ConfigError] = ()) -> None:
+        path = _PASSWORD.sub(r"\1...", path)
+        expected = _PASSWORD.sub(r"\1...", expected)
         self.source, self.line, self.path, self.expected = source, line, path, expected
         self.all: tuple[ConfigError, ...] = (self, *others)
         own = f"{source}:{line}: {path}: {expected}" if path else f"{source}:{line}: {expected}"
@@ -41,7 +45,10 @@ def not_yaml(error: yaml.YAMLError, text: str, source: str) -> ConfigError:
     if not isinstance(error, yaml.MarkedYAMLError) or error.problem_mark is None:
         return ConfigError(source, 1, "", f"not valid YAML: {error}")
     lines, line = text.split("\n"), error.problem_mark.line
-    problem = _cause(lines, line) or _explain(str(error.problem))
+    problem = _explain(str(error.problem))
+    if problem.startswith("found undefined") or any("password" in near for near in lines[line : line + 1]):  # PyYAML quotes the value
+        problem = "check this line's indentation and aliases, and write text with special characters such as * or ! in single quotes"
+    problem = _cause(lines, line) or problem
     if "flow" in str(error.context) and error.context_mark is not None and error.context_mark.line != line:
         problem += f"; the unclosed bracket begins in line {error.context_mark.line + 1}"
     return ConfigError(source, line + 1, "", f"not valid YAML: {problem}")

@@ -9,21 +9,10 @@ from typing import Any
 
 from .backends import installed
 from .cluster_file import FIELDS
-from .parameters import declarations
+from .parameters import SECTIONS as SECTIONS
+from .parameters import declarations, default_backend, shapes
+from .shape_descriptions import json_schema
 from .yaml_reader import Schema, schema_of
-
-SECTIONS = {
-    "server.store": "store",
-    "network": "network",
-    "services": "proxy",
-    "services.dns": "dns",
-    "storage": "storage",
-    "cloud": "cloud",
-    "gateway": "gateway",
-    "runtime": "runtime",
-    "addons": "addon",
-}
-"""Where a backend is chosen in the cluster file, and the port behind it"""
 
 
 def schema() -> dict[str, Any]:
@@ -38,7 +27,19 @@ def schema() -> dict[str, Any]:
         fields["backend"] = {"type": "string", "examples": sorted(installed(port))}
         if "parameters" in fields:
             fields["parameters"]["properties"] = _parameters(port)
+            if rules := [_types(path, port, backend) for backend in sorted(installed(port))]:
+                section.get("items", section)["allOf"] = rules
+    made["properties"]["machines"]["properties"]["parameters"]["properties"] = _parameters("provisioner")
     return made
+
+
+def _types(path: str, port: str, backend: str) -> Schema:
+    """Return the rule for the parameters of a section that chooses this backend. An empty parameter is not set."""
+    types = {name: {"anyOf": [json_schema(shape), {"type": "null"}]} for name, shape in shapes(port, backend).items()}
+    return {
+        "if": {"properties": {"backend": {"const": backend}}, "required": [] if backend == default_backend(path) else ["backend"]},
+        "then": {"properties": {"parameters": {"properties": types}}},
+    }
 
 
 def _parameters(port: str) -> Schema:

@@ -1,20 +1,47 @@
-"""Value checks for backends' parameters, as lenient as the backends themselves: a number or an amount may be quoted."""
+"""Value checks for backends' parameters, as lenient as the backends themselves: a number or an amount may be quoted.
+
+Backends run these checks as they start, so they must go on accepting what clusters have stored. Stricter rules belong to the shapes.
+"""
 
 from __future__ import annotations
 
 import ipaddress
 import re
-import shutil
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping
 from typing import Any
 
-from moorings_core.ports.parameters import Check
+from moorings_core.ports.parameters import Check, Parameter
+from moorings_core.ports.shapes import Anything, Flag, ListOf, Record, Shape, Size, Text, Whole, Words
 from moorings_core.suggestions import nearest
 from moorings_core.values.quantity import to_int
 
 TRUE_OR_FALSE, AMOUNT, PATH, RANGES = "true or false", "amount such as 2Gi", "path", "list of ranges"
+TEXT = Text(converts=(int, float))
+"""What a backend reads with `str`"""
+CLASS_TEXT = Text(converts=(int, float, bool))
+"""What may become a parameter of a StorageClass"""
+TEXTS = ListOf(TEXT)
+LABELS = Record(others=Text())
+_SHAPE = "shape"
 
 
+def shaped(shape: Shape) -> Callable[[Check], Check]:
+    """Return a decorator for a check, which gives a shape to every parameter that has this check."""
+
+    def decorate(check: Check) -> Check:
+        setattr(check, _SHAPE, shape)
+        return check
+
+    return decorate
+
+
+def shape_of(parameter: Parameter) -> Shape:
+    """Return a parameter's own shape, or else that of its check."""
+    of_check: Shape = getattr(parameter.check, _SHAPE, Anything())
+    return parameter.shape or of_check
+
+
+@shaped(Flag())
 def flag(value: Any) -> str:
     """Take true and false; 1, 0 and "true" mean the same to every backend, and "false" in quotes does not."""
     if isinstance(value, bool | int) or value is None or str(value).lower() == "true":
@@ -22,6 +49,7 @@ def flag(value: Any) -> str:
     return f"expected true or false, got {value!r}{': leave out the quotes' if str(value).lower() == 'false' else ''}"
 
 
+@shaped(Flag(reads_text=True))
 def word_flag(value: Any) -> str:
     """Take true and false, in quotes too."""
     return "" if value is None or str(value).lower() in ("true", "false") else f"expected true or false, got {value!r}"
@@ -30,6 +58,7 @@ def word_flag(value: Any) -> str:
 def whole(low: int, high: int) -> Check:
     """Return a check for whole numbers."""
 
+    @shaped(Whole(low, high))
     def check(value: Any) -> str:
         right = not isinstance(value, bool) and str(value).strip().isdecimal() and low <= int(value) <= high
         return "" if right else f"expected a whole number from {low} to {high}, got {value!r}"
@@ -40,6 +69,7 @@ def whole(low: int, high: int) -> Check:
 def amount(low: int = 0) -> Check:
     """Return a check for amounts of bytes that are 0 or at least `low`."""
 
+    @shaped(Size())
     def check(value: Any) -> str:
         try:
             given = to_int(str(value))
@@ -57,6 +87,7 @@ def amount(low: int = 0) -> Check:
 def one_of(*allowed: str) -> Check:
     """Return a check for one of some words."""
 
+    @shaped(Words(allowed))
     def check(value: Any) -> str:
         if value in allowed:
             return ""
@@ -66,11 +97,13 @@ def one_of(*allowed: str) -> Check:
     return check
 
 
+@shaped(CLASS_TEXT)
 def text(value: Any) -> str:
     """Take any text; numbers are read as text."""
     return "expected a text" if isinstance(value, Mapping | list) else ""
 
 
+@shaped(TEXT)
 def secret_name(value: Any) -> str:
     """Take NAMESPACE/NAME; either may have templates of CSI's secret references, such as ${pvc.namespace}."""
     literal = re.sub(r"\$\{[^${}]+\}", "x", str(value))
@@ -78,16 +111,19 @@ def secret_name(value: Any) -> str:
     return "" if is_valid else "expected NAMESPACE/NAME of a Secret, such as kube-system/storage"  # the value may be the key itself
 
 
+@shaped(Record(others=Anything()))
 def mapping(value: Any) -> str:
     """Take a mapping."""
     return "" if value is None or isinstance(value, Mapping) else f"expected a mapping, got {value!r}"
 
 
+@shaped(TEXTS)
 def texts(value: Any) -> str:
     """Take a list that is not empty."""
     return "" if isinstance(value, list) and value else f"expected a list such as [PROGRAM, ARGUMENT], got {value!r}"
 
 
+@shaped(TEXTS)
 def ranges(value: Any) -> str:
     """Take a list of address ranges."""
     if value is None:
@@ -100,8 +136,3 @@ def ranges(value: Any) -> str:
         except ValueError as error:
             return f"expected a list of ranges such as [192.0.2.0/24]: {error}"
     return ""
-
-
-def lacking(programs: Mapping[str, str]) -> Sequence[str]:
-    """Return a sentence for each program that is not installed. programs: Debian's package of each."""
-    return [f"{name} is not installed (apt-get install {package})" for name, package in programs.items() if not shutil.which(name)]

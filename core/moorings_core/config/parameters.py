@@ -6,15 +6,30 @@ Transports share `network.parameters`, since a cluster may be swapped from one t
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from operator import attrgetter
 from typing import Any, NamedTuple
 
-from moorings_core.ports.cluster import ClusterConfig, NetworkConfig
+from moorings_core.ports.cluster import ClusterConfig, NetworkConfig, StorageConfig
 from moorings_core.ports.parameters import Capability, Declaration, Parameter
+from moorings_core.ports.shapes import Shape
 from moorings_core.suggestions import nearest
 
 from .backends import BrokenBackend, installed, registered
+from .parameter_types import shape_of
 
 SHARED = ("network",)
+SECTIONS = {
+    "server.store": "store",
+    "network": "network",
+    "services": "proxy",
+    "services.dns": "dns",
+    "storage": "storage",
+    "cloud": "cloud",
+    "gateway": "gateway",
+    "runtime": "runtime",
+    "addons": "addon",
+}
+"""Where a backend is chosen in the cluster file, and the port behind it"""
 
 
 class Use(NamedTuple):
@@ -55,6 +70,12 @@ def uses(config: ClusterConfig) -> Sequence[Use]:
     ]
 
 
+def default_backend(section: str) -> str:
+    """Return the backend of one of the SECTIONS if the file names none; addons have no default."""
+    defaults = StorageConfig() if section == "storage" else attrgetter(section)(ClusterConfig())
+    return str(getattr(defaults, "backend", ""))
+
+
 def declaration(port: str, backend: str) -> Declaration | None:
     """Return what a backend declares, None where it declares nothing. Raises BrokenBackend."""
     group = f"{port}.parameters"
@@ -77,13 +98,20 @@ def is_routed_outside(network: NetworkConfig) -> bool:
 
 def declarations(port: str) -> Mapping[str, Declaration | None]:
     """Return what each installed backend of a port declares; None where that is nothing, or can't be imported."""
-    found: dict[str, Declaration | None] = {}
-    for name in sorted(installed(port)):
-        try:
-            found[name] = declaration(port, name)
-        except BrokenBackend:  # reported where somebody chooses it
-            found[name] = None
-    return found
+    return {name: _importable(port, name) for name in sorted(installed(port))}
+
+
+def _importable(port: str, backend: str) -> Declaration | None:
+    try:
+        return declaration(port, backend)
+    except BrokenBackend:  # reported where somebody chooses it
+        return None
+
+
+def shapes(port: str, backend: str) -> Mapping[str, Shape]:
+    """Return the shapes of the parameters that a backend accepts; none for one that declares nothing or can't be imported."""
+    own = _importable(port, backend)
+    return {name: shape_of(parameter) for name, parameter in _known(port, own).items()} if own else {}
 
 
 def problems(use: Use) -> Iterator[Problem]:
@@ -95,12 +123,11 @@ def problems(use: Use) -> Iterator[Problem]:
         return
     if own is None:
         return
-    known = _known(use, own)
+    known = _known(use.port, own)
     open_ = use.port in SHARED and None in declarations(use.port).values()
     for name, value in use.parameters.items():
         if name in known:
-            check = known[name].check
-            if check and (wrong := check(value)):
+            if wrong := _refusal(known[name], value):
                 yield Problem(f"{use.path}.{name}", wrong)
         elif not open_ or nearest(str(name), list(known)):
             yield Problem(f"{use.path}.{name}", _unknown(use, str(name), list(known)))
@@ -118,12 +145,44 @@ def ignored(config: ClusterConfig) -> Iterator[Problem]:
     first: dict[str, int] = {}
     for i, storage in enumerate(config.storage):
         chief = first.setdefault(storage.backend, i)
-        own = declaration("storage", storage.backend)
+        own = _importable("storage", storage.backend)
         for parameter in own.parameters if own and chief != i else ():
             given, name = storage.parameters, parameter.name
             if parameter.shared and name in given and given[name] != config.storage[chief].parameters.get(name):
                 text = f"all classes of {storage.backend} share it: write it in storage[{chief}], or choose another backend"
                 yield Problem(f"storage[{i}].parameters.{name}", text)
+
+
+def hidden(use: Use) -> Iterator[Problem]:
+    """Yield the parameters of a StorageClass that do not reach it, because `class` replaces them."""
+    own = _importable(use.port, use.backend)
+    of_class = use.parameters.get("class")
+    if own is None or not of_class or not isinstance(of_class, Mapping):
+        return
+    switches = {parameter.secret.only_if for parameter in own.parameters if parameter.secret}
+    for parameter in own.parameters:
+        name = parameter.name
+        if not parameter.in_class or name not in use.parameters or (parameter.inherited and use.is_first):
+            continue
+        if name not in of_class and name not in switches:
+            yield Problem(f"{use.path}.{name}", "has no effect beside `class`, which replaces it: write it in `class`")
+        elif name in of_class and not parameter.required and str(of_class[name]).lower() != str(use.parameters[name]).lower():
+            yield Problem(f"{use.path}.{name}", "has another value in `class`, which replaces it: keep only one")
+
+
+def incomplete(use: Use) -> Iterator[Problem]:
+    """Yield the parameters that have no effect without another one."""
+    own = _importable(use.port, use.backend)
+    for parameter in own.parameters if own and use.is_first else ():
+        if parameter.only_with and use.parameters.get(parameter.name) and not use.parameters.get(parameter.only_with):
+            yield Problem(f"{use.path}.{parameter.name}", f"has no effect without {parameter.only_with}: add that, or remove it")
+
+
+def _refusal(parameter: Parameter, value: object) -> str:
+    try:
+        return parameter.check(value) if parameter.check else ""
+    except (ValueError, TypeError, LookupError, AttributeError, ArithmeticError):  # a check of any package, given any value
+        return f"expected {parameter.type}"
 
 
 def _is_given(name: str, parameters: Mapping[str, Any]) -> bool:
@@ -132,10 +191,10 @@ def _is_given(name: str, parameters: Mapping[str, Any]) -> bool:
     return name in parameters or (isinstance(of_class, Mapping) and name in of_class)
 
 
-def _known(use: Use, own: Declaration) -> Mapping[str, Parameter]:
+def _known(port: str, own: Declaration) -> Mapping[str, Parameter]:
     every = [own]
-    if use.port in SHARED:
-        every = [*filter(None, declarations(use.port).values()), own]
+    if port in SHARED:
+        every = [*filter(None, declarations(port).values()), own]
     return {parameter.name: parameter for each in every for parameter in each.parameters}
 
 

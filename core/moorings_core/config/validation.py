@@ -20,11 +20,13 @@ from moorings_core.text_files import pem
 from moorings_core.values import names
 from moorings_core.values.quantity import to_int
 
-from . import audit_policy, cidr_checks, machines_checks, parameters
+from . import audit_policy, cidr_checks, machines_checks, parameters, value_checks
 from .backends import check, installed
 from .cluster_file import parse
 from .errors import QUOTES, ConfigError, combine_errors
 from .parameters import Problem
+from .passwords import FIELD as PASSWORD
+from .shape_checks import size_problem
 from .yaml_reader import Cursor, labels, parse_document, suggest
 
 DOMAIN = re.compile(r"[\w-]{1,63}(\.[\w-]{1,63})*\.?", re.ASCII)
@@ -47,11 +49,61 @@ class Valid(NamedTuple):
     warnings: Sequence[str]
 
 
-def validate(document: str, source: str, machine: Machine | None = None, *, is_on_server: bool = True) -> Valid:
+class _Findings(NamedTuple):
+    """misread: the errors of `value_checks`."""
+
+    config: ClusterConfig
+    errors: list[ConfigError]
+    misread: list[ConfigError]
+    warnings: list[ConfigError]
+
+
+def validate(document: str, source: str, machine: Machine | None = None, *, is_on_server: bool = True, is_in_use: bool = False) -> Valid:
     """Return the configuration of a new cluster. machine: where its nodes are made here. Raises ConfigError with all errors.
 
     is_on_server: this machine has the files that the server reads.
+    is_in_use: a cluster already runs with this file, so the errors of `value_checks` are only warnings.
     """
+    config, errors, misread, warnings = _examine(document, source, machine, is_on_server=is_on_server)
+    if errors or (misread and not is_in_use):
+        raise combine_errors(_most_exact(errors, misread))
+    return Valid(config, [str(warning) for warning in (*misread, *warnings)])
+
+
+def added_errors(before: str, after: str, source: str = "cluster.yaml") -> list[ConfigError]:
+    """Return the errors that a change adds to a cluster's file. Those that it has already must not stop a swap."""
+    old = _findings_of(before, source)
+    new = _findings_of(after, source)
+    known = {_identity(error, old.config) for error in (*old.errors, *old.misread)}
+    errors = [error for error in new.errors if _identity(error, new.config) not in known]
+    misread = [error for error in new.misread if _identity(error, new.config) not in known]
+    return _most_exact(errors, misread)
+
+
+def _findings_of(document: str, source: str) -> _Findings:
+    try:
+        return _examine(document, source, None, is_on_server=True)
+    except ConfigError as error:
+        return _Findings(ClusterConfig(), list(error.all), [], [])
+
+
+def _identity(error: ConfigError, config: ClusterConfig) -> tuple[str, str]:
+    """A class is known by its name: its position changes when another one is removed."""
+    entry = re.match(r"storage\[(\d+)\]", error.path)
+    if entry is None or int(entry[1]) >= len(config.storage):
+        return error.path, error.expected
+    return f"storage[{config.storage[int(entry[1])].name}]{error.path[entry.end() :]}", error.expected
+
+
+def _most_exact(errors: Sequence[ConfigError], misread: Sequence[ConfigError]) -> list[ConfigError]:
+    """A parameter's check judges it as a whole, and its shape knows the line of the field inside."""
+    explained = {parameter[1] for error in misread if (parameter := re.match(r"(.*?\.parameters\.[^.\[]+)[.\[]", error.path))}
+    kept = [error for error in errors if error.path not in explained]
+    reported = {error.path for error in kept}
+    return kept + [error for error in misread if error.path not in reported]
+
+
+def _examine(document: str, source: str, machine: Machine | None, *, is_on_server: bool) -> _Findings:
     cursor = parse_document(document, source)
     config, wrong = _parsed(cursor)
     found = cidr_checks.check(config, _node_count(config, cursor, machine), machine.routes if machine else {})
@@ -68,18 +120,20 @@ def validate(document: str, source: str, machine: Machine | None = None, *, is_o
         *found.errors,
     ]
     warnings = [*found.warnings, *_swaps(config)]
+    warnings += [problem for use in parameters.uses(config) for problem in parameters.incomplete(use)]
+    misread = value_checks.errors(config, cursor)
     if machine:
         if (file := config.services.dns.resolv_conf) and not Path(file).is_file():
             warnings.append(Problem("services.dns.resolvConf", f"file {file} not found: nodes will have no upstream DNS servers"))
         for index, mount in enumerate(config.lab.mounts):
             if not os.path.exists(mount.host_path):
                 problems.append(Problem(f"lab.mounts[{index}]", f"this machine has no {mount.host_path}: create it first"))
-        problems += _unfit(config, machine, {problem.path.partition(".parameters")[0] for problem in problems})
+        paths = [problem.path for problem in problems] + [error.path for error in misread]
+        problems += _unfit(config, machine, {path.partition(".parameters")[0] for path in paths})
     reported = [error.path for error in wrong]
     errors = [*wrong, *_located((each for each in problems if not any(_related(each.path, path) for path in reported)), cursor, source)]
-    if errors:
-        raise combine_errors(errors)
-    return Valid(config, [str(each) for each in _located(warnings, cursor, source)])
+    misread = [error for error in misread if not any(_related(error.path, path) for path in reported)]
+    return _Findings(config, errors, misread, _located(warnings, cursor, source))
 
 
 def _node_count(config: ClusterConfig, cursor: Cursor | None, machine: Machine | None) -> int:
@@ -115,6 +169,8 @@ def _typographic(cursor: Cursor) -> Iterator[ConfigError]:
     for leaf in cursor.leaves():
         value = str(leaf.node.value)
         if not leaf.is_quoted() and value and value[0] in QUOTES:
+            if leaf.path.endswith(f".{PASSWORD}"):
+                value = f"{value[0]}..."
             yield leaf.fail(f'{value} is in typographic quotes: write "{value.strip(QUOTES)}"')
 
 
@@ -139,7 +195,7 @@ def _nodes(config: ClusterConfig, cursor: Cursor | None, machine: Machine | None
 
 def _memory(cursor: Cursor) -> Iterator[Problem]:
     given = to_int(str(cursor.value()))
-    if 0 < given < SMALLEST_NODE:
+    if 0 < given < SMALLEST_NODE and not size_problem(cursor):
         hint = f"; did you mean {given}Mi?" if given << 20 >= SMALLEST_NODE else ""
         yield Problem(cursor.path, f"a node needs at least {SMALLEST_NODE >> 20}Mi, got {given} bytes{hint}")
 
@@ -171,7 +227,7 @@ def server_files(config: ClusterConfig) -> Iterator[Problem]:
     if path := config.server.audit.policy:
         try:
             audit_policy.load(Path(path))
-        except (OSError, MooringsError) as error:
+        except (OSError, ValueError, MooringsError) as error:
             yield Problem("server.audit.policy", _reason(path, error))
     directory = Path(config.server.audit.directory)
     if directory.is_absolute() and (obstacle := next(filter(os.path.isfile, (directory, *directory.parents)), None)):
@@ -181,12 +237,12 @@ def server_files(config: ClusterConfig) -> Iterator[Problem]:
 
         try:
             load(named)
-        except MooringsError as error:
+        except (ValueError, MooringsError) as error:
             yield Problem("server.scheduler", str(error))
     for issuer in config.server.oidc:
         try:
             _ = pem(Path(issuer.ca_file).read_bytes(), issuer.ca_file) if issuer.ca_file else b""
-        except (OSError, MooringsError) as error:
+        except (OSError, ValueError, MooringsError) as error:
             yield Problem("server.oidc", f"the authority of {issuer.issuer}, {_reason(issuer.ca_file, error)}")
 
 

@@ -11,6 +11,7 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Iterator
+from contextlib import nullcontext
 from pathlib import Path
 
 import yaml
@@ -18,6 +19,7 @@ import yaml
 from moorings_core import text_files
 
 from .errors import ConfigError, not_yaml
+from .yaml_nodes import MAX_FILE_BYTES, Composer, distinct
 
 ODD = "\u00a0\u2002-\u200b\u202f\u205f\u3000\ufeff"
 """Spaces that YAML takes for letters, those without any width among them"""
@@ -29,7 +31,10 @@ _TRAILING = re.compile(rf"(?<=\S)[ \t{ODD}]*[\t{ODD}][ \t{ODD}]*(?=$|#)", re.MUL
 
 def read(path: Path) -> str:
     """Return the one document of a YAML file, "-" is standard input. Raises ConfigError, UnreadableText, OSError."""
-    data = sys.stdin.buffer.read() if str(path) == "-" else path.read_bytes()
+    with nullcontext(sys.stdin.buffer) if str(path) == "-" else path.open("rb") as file:
+        data = file.read(MAX_FILE_BYTES + 1)
+    if len(data) > MAX_FILE_BYTES:
+        raise ConfigError(str(path), 1, "", f"expected a YAML file of at most {MAX_FILE_BYTES >> 20} MiB")
     text, certain = text_files.decode(data, str(path))
     return one_document(text, str(path), certain=certain)
 
@@ -47,14 +52,14 @@ def one_document(text: str, source: str, *, certain: bool = True) -> str:
         try:
             found = _compose(text)
         except yaml.YAMLError as error:
-            raise not_yaml(error, text, source) from error
+            raise not_yaml(error, text, source) from None
     if not certain:
         _refuse_guesses(found, source)
     return _cut(text, found, source)
 
 
 def _compose(text: str) -> list[yaml.Node]:
-    return list(yaml.compose_all(text, Loader=yaml.SafeLoader))
+    return list(yaml.compose_all(text, Loader=Composer))
 
 
 def _with_plain_spaces(text: str) -> str:
@@ -84,20 +89,7 @@ def _is_empty(node: yaml.Node | None) -> bool:
 
 
 def _scalars(nodes: list[yaml.Node]) -> Iterator[yaml.ScalarNode]:
-    """Yield every scalar once, keys too: an alias leads to the node that it names."""
-    seen: set[int] = set()
-    waiting = list(nodes)
-    while waiting:
-        node = waiting.pop()
-        if id(node) in seen:
-            continue
-        seen.add(id(node))
-        if isinstance(node, yaml.ScalarNode):
-            yield node
-        elif isinstance(node, yaml.SequenceNode):
-            waiting += node.value
-        elif isinstance(node, yaml.MappingNode):
-            waiting += [part for pair in node.value for part in pair]
+    return (node for node in distinct(nodes) if isinstance(node, yaml.ScalarNode))
 
 
 def _plain_scalars(nodes: list[yaml.Node]) -> Iterator[yaml.ScalarNode]:

@@ -17,13 +17,14 @@ import yaml
 from moorings_core.suggestions import nearest
 from moorings_core.values.durations import seconds_of
 
+from . import yaml_nodes
 from .errors import NO_SPACE, ConfigError, combine_errors, not_yaml
 
 T = TypeVar("T")
 Parser = Callable[["Cursor"], T]
 Schema = dict[str, Any]
 LABEL = r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?"
-_SCHEMA, _MERGE = "schema", "tag:yaml.org,2002:merge"
+_SCHEMA = "schema"
 
 
 def with_schema(parser: Parser[T], schema: Schema) -> Parser[T]:
@@ -51,8 +52,11 @@ class Cursor:
         return ConfigError(self.source, self.node.start_mark.line + 1, self.path, expected)
 
     def value(self) -> Any:
-        """Return the node as plain Python values."""
-        return yaml.SafeLoader("").construct_document(self.node) if self.node is not None else None
+        """Return the node as plain Python values. Raises ConfigError."""
+        try:
+            return yaml_nodes.construct(self.node)
+        except ValueError as error:
+            raise self.fail(str(error)) from None
 
     def fields(self) -> dict[str, Cursor]:
         """Return a mapping's fields, merged ones ("<<") included; an empty section has none. Duplicates are an error."""
@@ -69,15 +73,14 @@ class Cursor:
             if not isinstance(key, yaml.ScalarNode):
                 raise ConfigError(self.source, key.start_mark.line + 1, self.path, "expected a name before the colon (is this a template?)")
             cursor = Cursor(child, f"{self.path}.{key.value}".lstrip("."), self.source)
-            if key.tag == _MERGE:
-                merged += [replace(cursor, path=self.path)] if isinstance(child, yaml.MappingNode) else cursor.items()
+            if key.tag == yaml_nodes.MERGE:
+                sources = [cursor] if isinstance(child, yaml.MappingNode) else cursor.items()
+                merged += [replace(source, path=self.path) for source in sources]
                 continue
             if key.value in found:
                 raise ConfigError(self.source, key.start_mark.line + 1, cursor.path, "is given twice")
             found[str(key.value)] = cursor
-        for other in merged:
-            found = other.fields() | found
-        return found
+        return {name: field for other in reversed(merged) for name, field in other.fields().items()} | found
 
     def items(self) -> list[Cursor]:
         """Return a sequence's items; an empty section has none."""
@@ -144,13 +147,22 @@ class Cursor:
 
 def parse_document(text: str, source: str) -> Cursor | None:
     """Return the root of a YAML document, or None when it is empty. Raises ConfigError where it is not valid YAML."""
+    root = compose_document(text, source)
+    if root is not None:
+        yaml_nodes.require_readable(root.node, source)
+    return root
+
+
+def compose_document(text: str, source: str) -> Cursor | None:
+    """As `parse_document`, but single values may be unreadable."""
     try:
-        node = yaml.compose(text, Loader=yaml.SafeLoader)
+        node = yaml.compose(text, Loader=yaml_nodes.Composer)
     except yaml.YAMLError as error:
-        raise not_yaml(error, text, source) from error
-    except RecursionError as error:
-        raise ConfigError(source, 1, "", "the document is nested too deeply") from error
-    return None if node is None else Cursor(node, "", source)
+        raise not_yaml(error, text, source) from None
+    if node is None:
+        return None
+    yaml_nodes.require_bounded(node, source)
+    return Cursor(node, "", source)
 
 
 def record(kind: Callable[..., T], fields: Mapping[str, tuple[str, Parser[Any]]]) -> Parser[T]:

@@ -13,6 +13,7 @@ from enum import StrEnum
 from typing import Any, TypeVar
 
 from .objects import Object
+from .shapes import Shape
 
 T = TypeVar("T")
 Check = Callable[[Any], str]
@@ -59,6 +60,8 @@ class Parameter:
     check judges the value as YAML gives it. required: the backend works only with it. shared: a node runs the backend once, with the value
     of its first entry in `storage`, whatever the others say. in_class: of storage backends: the StorageClass has it as well.
     live: a shared parameter that may change while the driver has volumes. secret: of storage backends: it names a Secret.
+    shape: its type at every depth. only_with: another parameter, without which this one has no effect.
+    inherited: of storage backends: the value of the first entry holds for every StorageClass that has none of its own.
     """
 
     name: str
@@ -71,6 +74,9 @@ class Parameter:
     in_class: bool = False
     live: bool = False
     secret: SecretUse | None = None
+    shape: Shape | None = None
+    only_with: str = ""
+    inherited: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,7 +14,7 @@ from pathlib import Path
 import yaml
 
 from moorings_core import atomic_files
-from moorings_core.config import load_text, read
+from moorings_core.config import load_text, read_stored
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import MooringsError
 from moorings_core.restarts.settings import OF_SERVERS, Settings, config_of, differing, settings_of, with_settings
@@ -54,7 +54,7 @@ class AppliedSettings:
         """Read them, and use up a trial. Raises ConfigError, BadSettings."""
         self._config_file = config_file
         self._data = data
-        self.text = read(config_file) if config_file else ""
+        self.text = read_stored(config_file) if config_file else ""
         self._record = _load(data / FILE)
         self._trial: Settings = {}
         self.error = self._record.error
@@ -68,7 +68,7 @@ class AppliedSettings:
 
     def propose(self, stored: str, sections: Collection[str]) -> None:
         """Have the next start try these sections of the stored file. Raises MooringsError, OSError."""
-        own = read(self._config_file) if self._config_file else ""
+        own = read_stored(self._config_file) if self._config_file else ""
         config = load_text(own, str(self._config_file))
         running = config_of(self.text)
         edits = differing(running, config, UNCHECKED)

@@ -6,9 +6,12 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from moorings_core.config import parameter_types
+from moorings_core.config.parameter_types import TEXT, TEXTS, shaped
 from moorings_core.ports.parameters import Capability, Declaration, Parameter, always
+from moorings_core.ports.shapes import Either, Whole
 
 
+@shaped(Either((TEXTS, TEXT)))
 def _endpoints(value: Any) -> str:
     """Source: etcd's clientv3, which speaks TLS to https and plain text to http endpoints."""
     urls = [urlsplit(str(text).strip()) for text in (value if isinstance(value, list) else str(value).split(","))]
@@ -17,6 +20,7 @@ def _endpoints(value: Any) -> str:
     return "" if len({url.scheme for url in urls}) == 1 else "all must be http, or all https"
 
 
+@shaped(Whole(1, 1000))
 def _transaction(value: Any) -> str:
     return "" if isinstance(value, int) and 1 <= value <= 1000 else f"expected a whole number from 1 to 1000, got {value!r}"
 

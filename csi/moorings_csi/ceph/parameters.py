@@ -8,7 +8,9 @@ from functools import partial
 from typing import Any
 
 from moorings_core.config import parameter_types
+from moorings_core.config.parameter_types import TEXT, TEXTS, shaped
 from moorings_core.ports.parameters import Capability, Declaration, Parameter, SecretUse
+from moorings_core.ports.shapes import Either
 from moorings_csi import encryption
 from moorings_csi.parameters import CLASS, FS_TYPES, class_capabilities, device_capabilities
 
@@ -35,6 +37,7 @@ def driver_name(backend: str, parameters: Mapping[str, Any]) -> str:
     return str(parameters.get("driver") or f"{backend}.csi.moorings.dev")
 
 
+@shaped(Either((TEXTS, TEXT)))
 def check_monitors(value: Any) -> str:
     """Take a list of monitors."""
     monitors = monitors_of(value)
@@ -47,11 +50,13 @@ def check_monitors(value: Any) -> str:
     return ""
 
 
+@shaped(TEXT)
 def check_name(value: Any) -> str:
     """Take the name of a pool, a file system or a user."""
     return "" if NAME.fullmatch(str(value)) else f"expected up to 63 letters, digits, '.', '_' and '-', got {str(value)[:80]!r}"
 
 
+@shaped(TEXT)
 def _directory(value: Any) -> str:
     first, *names = str(value).rstrip("/").split("/")
     is_right = not first and 0 < len(names) <= 16 and all(map(NAME.fullmatch, names))

@@ -8,9 +8,11 @@ from functools import partial
 from typing import Any
 
 from moorings_core.config import parameter_types
+from moorings_core.config.parameter_types import TEXT, TEXTS, shaped
 from moorings_core.ports.parameters import Capability, Declaration, Parameter
+from moorings_core.ports.shapes import Either, Record
 from moorings_csi import encryption
-from moorings_csi.parameters import CLASS, FS_TYPES, device_capabilities
+from moorings_csi.parameters import CLASS, CLASS_VALUE, FS_TYPES, class_shape, device_capabilities
 
 
 def disks_declaration(
@@ -38,7 +40,12 @@ def disks_declaration(
             *(encryption.declared_parameters(luks_switch) if luks_switch else ()),
             *CLASS,
             Parameter(
-                "class", "mapping", "parameters of the StorageClass, which replace the parameters above", "", parameter_types.mapping
+                "class",
+                "mapping",
+                "all parameters of the StorageClass, in place of those above",
+                "",
+                parameter_types.mapping,
+                shape=class_shape("encrypted", "luks", "allowAutoIOPSPerGBIncrease"),
             ),
             Parameter(
                 "attachLimit",
@@ -68,6 +75,7 @@ def _texts(**meanings: str) -> Sequence[Parameter]:
     return [Parameter(name.replace("_", "-"), "text", meaning, "", parameter_types.text) for name, meaning in meanings.items()]
 
 
+@shaped(CLASS_VALUE)
 def _labels(value: Any) -> str:
     return "" if value is None or isinstance(value, Mapping | str) else f"expected a mapping such as {{team: shop}}, got {value!r}"
 
@@ -124,7 +132,13 @@ AWS = disks_declaration(
             throughput="MiB/s of a gp3 volume",
             kmsKeyId="key that volumes are encrypted with",
         ),
-        Parameter("tagSpecification_1", "KEY=VALUE", "a tag for volumes; set more tags in `class`", "", parameter_types.text),
+        Parameter(
+            "tagSpecification_1",
+            "KEY=VALUE",
+            "a tag for volumes; for more tags, write all parameters of the class in `class`",
+            "",
+            parameter_types.text,
+        ),
         Parameter("encrypted", parameter_types.TRUE_OR_FALSE, "volumes are encrypted", "the account's default", parameter_types.word_flag),
         Parameter(
             "allowAutoIOPSPerGBIncrease",
@@ -145,7 +159,15 @@ AWS = disks_declaration(
 LIBVIRT = disks_declaration(
     "a volume is a qcow2 file in a storage pool of the hypervisor",
     (*_texts(pool="storage pool of the volumes; if unset, the pool `default`"),),
-    (Parameter("hypervisors", "list of URIs, or {name: URI}", "libvirt daemons", "as in `cloud`, or the local hypervisor"),),
+    (
+        Parameter(
+            "hypervisors",
+            "list of URIs, or {name: URI}",
+            "libvirt daemons",
+            "as in `cloud`, or the local hypervisor",
+            shape=Either((TEXTS, Record(others=TEXT))),
+        ),
+    ),
     luks_switch=encryption.ENCRYPTED,
     in_server=True,
     capabilities=device_capabilities,

@@ -8,7 +8,9 @@ from pathlib import Path
 from typing import Any
 
 from moorings_core.config import parameter_types
+from moorings_core.config.parameter_types import TEXT, TEXTS, shaped
 from moorings_core.ports.parameters import Declaration, Parameter
+from moorings_core.ports.shapes import Either, Record
 from moorings_csi import encryption
 from moorings_csi.parameters import CLASS, CSI_DRIVER, SMALLEST_POOL, class_parameter, device_capabilities
 
@@ -19,6 +21,7 @@ CLASS_PARAMETERS = (VOLUME_GROUP, THIN_POOL, *encryption.CLASS_PARAMETERS)
 DEFAULT_GROUP, DEFAULT_THIN_POOL, DEFAULT_LAB_SIZE, DEFAULT_OVERCOMMIT = "moorings", "moorings_thin", "10Gi", "4"
 
 
+@shaped(TEXT)
 def check_name(value: Any) -> str:
     """Take the name of a volume group or logical volume. Source: lvm(8), VALID NAMES."""
     if re.fullmatch(r"[A-Za-z0-9+_][A-Za-z0-9+_.-]{0,39}", str(value)):
@@ -34,6 +37,7 @@ def devices_by_group(parameters: Mapping[str, Any]) -> dict[str, list[Path]]:
     return {str(group): [Path(path) for path in paths] for group, paths in devices.items()}
 
 
+@shaped(Either((TEXTS, Record(others=TEXTS))))
 def _check_devices(value: Any) -> str:
     groups = value if isinstance(value, Mapping) else {DEFAULT_GROUP: value}
     for group, paths in groups.items():

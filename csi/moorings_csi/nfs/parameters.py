@@ -8,12 +8,14 @@ from functools import partial
 from typing import Any
 
 from moorings_core.config import parameter_types
+from moorings_core.config.parameter_types import TEXT, shaped
 from moorings_core.ports.parameters import Capability, Declaration, Parameter
 from moorings_csi.parameters import CLASS, class_capabilities, class_parameter
 
 MAX_PATH = 1024
 
 
+@shaped(TEXT)
 def check_server(value: Any) -> str:
     """Take a host name or an address."""
     try:
@@ -24,6 +26,7 @@ def check_server(value: Any) -> str:
     return ""
 
 
+@shaped(TEXT)
 def check_path(value: Any) -> str:
     """Take an absolute path."""
     is_valid = isinstance(value, str) and value.startswith("/") and value.isprintable() and ".." not in value.split("/")

@@ -111,7 +111,7 @@ def test_all_errors_are_reported_at_once_without_duplicates():
         "storage: [{name: a, backend: btrfs, parameters: {fsType: btrfs, poolSize: 3Gi, thin: 'false'}}]",
         "storage: [{name: a, backend: hostpath, parameters: {shared: 'true', attach: true, root: ../../shared}}]",
         "storage: [{name: a, parameters: {class: {csi.storage.k8s.io/fstype: xfs}, fsType: xfs}}]",
-        "storage: [{name: a, backend: external, parameters: {driver: d, command: [x], class: {any: thing}, fsType: zfs}}]",
+        "storage: [{name: a, backend: external, parameters: {driver: d, command: [x], class: {any: thing, fsType: zfs}, fsType: zfs}}]",
         "storage: [{name: a, backend: external, parameters: {driver: d, command: [x]}}, {name: b, backend: external, parameters: {driver: e}}]",  # noqa: E501
         "server: {store: {backend: etcd, parameters: {endpoints: 'http://192.0.2.5:2379,http://192.0.2.6:2379', transaction: 100}}}",
         "cloud: {backend: metal, parameters: {pools: [{name: a, addresses: [192.0.2.1-192.0.2.9], autoAssign: false}]}}",

@@ -8,10 +8,11 @@ from pathlib import Path
 
 from moorings_core import atomic_files
 from moorings_core.api.identity_lease import identity_of
-from moorings_core.config import installation, load_text, read
+from moorings_core.config import installation, load_text, read_stored
 from moorings_core.config.diff import changed_fields
 from moorings_core.config.installation import Flags
 from moorings_core.config.passwords import extract_passwords
+from moorings_core.config.typed_text import as_typed
 from moorings_core.config.validation import validate
 from moorings_core.operations.admin_client import cluster_config, with_client
 from moorings_core.ports.cluster import ClusterConfig
@@ -41,12 +42,29 @@ def plan(installed: Flags | None, given: Flags, data: Path, *, reset: bool) -> S
     flags = process.kept_flags(installed, reset=reset).updated(given.values)
     data = Path(flags.get("--data", data)).resolve()
     file = flags.get("--config", installation.CLUSTER_FILE if installation.CLUSTER_FILE.exists() else "")
-    text = read(Path(file)) if file else ""
-    cluster = validate(text, file or "cluster.yaml").config
+    text = read_stored(Path(file)) if file else ""
+    is_in_use = _runs_with(text, data)
+    if not is_in_use:
+        text = as_typed(text, file)
+    cluster, warnings = validate(text, file or "cluster.yaml", is_in_use=is_in_use)
+    for warning in warnings:
+        say(f"warning: {warning}")
     outside = "2001:db8::1" if ":" in cluster.services.cidrs[0] else "192.0.2.1"
     address = host_addresses.parse(flags.get("--advertise") or host_addresses.own_address(outside, "--advertise"), "--advertise")
     flags = flags.updated({"--data": [str(data)], "--advertise": [address]} | ({"--config": [file]} if file else {}))
     return ServerPlan(flags, text, cluster, is_new_file="--config" in given.values)
+
+
+def _runs_with(text: str, data: Path) -> bool:
+    """Whether an existing server has this cluster file, as in an upgrade. One in the foreground has no installed copy to compare with."""
+    if not (data / "pki" / "ca.crt").exists():
+        return False
+    try:
+        return read_stored(installation.CLUSTER_FILE) == text
+    except FileNotFoundError:
+        return True
+    except MooringsError:  # a damaged copy is being replaced
+        return False
 
 
 def as_unit(installed: Flags | None, server: ServerPlan) -> ServerPlan:

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from moorings_core import release
 from moorings_core.api.identity_lease import address_of, is_live, live_servers, status_of
 from moorings_core.client.problem_reports import node_problems
-from moorings_core.config import cloud_choice
+from moorings_core.config import cloud_choice, cluster_map, value_checks
 from moorings_core.pki.trust_bundle import RETIRE, TRUST, TrustBundle
 from moorings_core.pki.validity import WARNING
 from moorings_core.ports.cluster import BackupsConfig
@@ -109,6 +109,12 @@ def ca_rotation(config_map: Object) -> Iterator[Finding]:
     if found is not None and found.phase != RETIRE:
         verb = "rotate" if found.phase == TRUST else "finish"
         yield Finding("certificates", f"a CA rotation is in the phase {found.phase}: the old keys are still trusted", f"moorings ca {verb}")
+
+
+def cluster_file(config_map: Object) -> Iterator[Finding]:
+    """Yield the values in the stored cluster file that do not mean what they say."""
+    for error in value_checks.stored_errors(config_map["data"][cluster_map.FILE], cluster_map.FILE):
+        yield Finding("cluster file", f"{error.path}: {error.expected}", "correct it in your file, then: moorings apply -f FILE")
 
 
 def cloud(backend: str, config_map: Object, server: str) -> Iterator[Finding]:
