@@ -146,12 +146,12 @@ def make(name: str, file: Path, *flags: str) -> Watchdog:
 
 def _environment(file: Path) -> dict[str, str]:
     """Return the environment of `up`, which closes the lab unless its file asks for a way out."""
-    from moorings_core.config import load_file
+    from moorings_core.config import load_text, read
 
     from .egress import mode
 
     with suppress(MooringsError, OSError):  # `up` reports it
-        if load_file(file).lab.egress == mode.OPEN:
+        if load_text(read(file)).lab.egress == mode.OPEN:
             return dict(os.environ)
     return {**os.environ, mode.VARIABLE: mode.CLOSED}
 
@@ -174,8 +174,8 @@ def text_of(source: Source) -> str:
         return str(yaml.safe_dump(dict(source), sort_keys=False))
     if isinstance(source, str) and cluster_files.is_yaml(source):
         return source
+    from moorings_core.config import read
     from moorings_core.config.lab_manifests import with_absolute_manifests
-    from moorings_core.config.yaml_documents import read
 
     file = cluster_files.find(source)
     return with_absolute_manifests(read(file), file)

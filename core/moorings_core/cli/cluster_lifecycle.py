@@ -93,7 +93,9 @@ def upgrade(
 
     with ended_by_signals():
         asyncio.run(
-            operation.upgrade(ClusterFile.load(file), Options(timeout, review.dry_run, bundles, check, check_image, waivers), review)
+            operation.upgrade(
+                ClusterFile.load(file, is_in_use=True), Options(timeout, review.dry_run, bundles, check, check_image, waivers), review
+            )
         )
 
 
@@ -111,7 +113,7 @@ def delete(file: Path, review: Review, delete_data: bool) -> None:
     from moorings_core.operations.clusters import deletion
     from moorings_core.operations.clusters.cluster_text import ClusterFile
 
-    cluster = ClusterFile.load(file)
+    cluster = ClusterFile.load(file, is_in_use=True)
 
     def confirm() -> None:
         if review.may_ask:
@@ -141,14 +143,14 @@ def bundle(output: Path, file: Path | None, python: str, architecture: str, glib
 
     Example: moorings cluster bundle moorings.bundle --python 3.12 --architecture aarch64
     """
-    from moorings_core.config import load_file
+    from moorings_core.config import load_text, read
     from moorings_core.operations.bundles import building
 
     if output.exists():
         raise click.UsageError(f"{output} exists: choose another name, or remove it")
     with tempfile.TemporaryDirectory() as directory:
         platform = Platform(python, architecture, int(glibc.removeprefix("2.")))
-        built = building.build(platform, building.extras_of(load_file(file)), Path(directory), additions)
+        built = building.build(platform, building.extras_of(load_text(read(file) if file else "", str(file))), Path(directory), additions)
         built.save(output)
     click.echo(f"{output}: release {built.release}, {len(built.wheels)} wheels, {output.stat().st_size >> 20} MiB")
 

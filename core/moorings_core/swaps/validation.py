@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import json
 
-from moorings_core.config import ConfigError, cidr_checks
+from moorings_core.config import cidr_checks
 from moorings_core.config.cluster_file import parse
-from moorings_core.config.validation import validate
+from moorings_core.config.validation import added_errors
 from moorings_core.config.yaml_reader import parse_document
 from moorings_core.limits import MAX_SWAP_CHOICE_BYTES
 
@@ -22,7 +22,7 @@ def checked_target(section: Section, text: str, target: Choice) -> Choice:
     if unknown := sorted(target.settings.keys() - set(allowed)):
         raise SwapFailed(f"a swap can't change {section}.{unknown[0]}; its settings are: {', '.join(allowed) or 'none'}")
     changed = section.write(text, target)
-    if errors := _errors(changed) - _errors(text):
+    if errors := {f"{error.path}: {error.expected}" for error in added_errors(text, changed)}:
         raise SwapFailed("; ".join(sorted(errors)))
     return section.read(changed)
 
@@ -35,11 +35,3 @@ def new_warnings(section: Section, text: str, target: Choice) -> list[str]:
 def _warnings(text: str) -> set[str]:
     config = parse(parse_document(text, "cluster.yaml"))  # the source may no longer be installed
     return {f"warning: {problem.path}: {problem.text}" for problem in cidr_checks.check(config, nodes=1).warnings}
-
-
-def _errors(text: str) -> set[str]:
-    try:
-        validate(text, "cluster.yaml")
-    except ConfigError as errors:
-        return {f"{error.path}: {error.expected}" for error in errors.all}
-    return set()

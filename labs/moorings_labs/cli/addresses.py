@@ -24,7 +24,7 @@ from . import lab_argument
 @OUTPUT
 def addresses(file: Path | None, name: str | None, output: str) -> None:
     """Show the addresses of a lab's nodes, hosts and routers. Example: moorings addresses -f two-racks"""
-    from moorings_core.config import load_file
+    from moorings_core.config import load_text, read
     from moorings_core.terminal.output import Row, show
     from moorings_core.terminal.progress import say
     from moorings_labs import layout
@@ -33,7 +33,7 @@ def addresses(file: Path | None, name: str | None, output: str) -> None:
     from moorings_labs.networking import network
     from moorings_labs.topology import derivation, listing
 
-    config = load_file(file)
+    config = load_text(read(file) if file else "", str(file))
     name = lab_argument.for_up(name, config.name)[0] if file else lab_argument.resolve(name)
     if file and layout.load(name) is None:
         topology = derivation.derive(preflight.choose(name, config, network.used()), config)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import socket
 from collections.abc import Sequence
 from ipaddress import IPv4Network, IPv6Network
@@ -10,6 +11,7 @@ from moorings_core.config import ConfigError, load_text
 from moorings_core.config.cidr_checks import node_ranges
 from moorings_core.config.errors import combine_errors
 from moorings_core.config.validation import Machine, validate
+from moorings_core.config.value_checks import stored_errors
 from moorings_core.config.yaml_reader import parse_document
 from moorings_core.kernel.rtnetlink import connect
 from moorings_core.ports.cluster import ClusterConfig
@@ -35,9 +37,11 @@ def check(name: str, text: str, source: str) -> None:
             say(f"warning: {warning}")
         return
     own = layouts.find(name).cluster_file.read_text()
-    known = {error.expected for error in _errors(own, source, here)}
-    if new := [error for error in _errors(text, source, here) if error.expected not in known]:
+    known = {_identity(error) for error in _errors(own, source, here)}
+    if new := [error for error in _errors(text, source, here) if _identity(error) not in known]:
         raise combine_errors(new)
+    for error in stored_errors(text, source):
+        say(f"warning: {error}")
 
 
 def check_topology(text: str, source: str) -> None:
@@ -58,6 +62,11 @@ def _check_stages(text: str, source: str) -> None:
 def machine() -> Machine:
     """Return what this machine has for the nodes of a lab."""
     return Machine(layouts.root(), routes(), layouts.MAX_NODES)
+
+
+def _identity(error: ConfigError) -> tuple[str, str]:
+    """An error stays the same if its entry moves within a list."""
+    return re.sub(r"\[\d+\]", "", error.path), error.expected
 
 
 def _errors(text: str, source: str, here: Machine) -> Sequence[ConfigError]:

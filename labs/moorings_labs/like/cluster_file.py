@@ -6,6 +6,8 @@ from collections.abc import Mapping
 
 import yaml
 
+from moorings_core.config.value_checks import require_plain_numbers
+from moorings_core.config.yaml_reader import parse_document
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_labs.platform_record import Like
 
@@ -54,4 +56,7 @@ def completed(like: Like, text: str, place: Mapping[str, str]) -> str:
             | tree
             | {"cloud": cloud | {"parameters": {name: place[name] for name in PARAMETERS[like]} | (cloud.get("parameters") or {})}}
         )
-    return text if tree == given else yaml.safe_dump(tree, sort_keys=False)
+    if tree == given:
+        return text
+    require_plain_numbers(parse_document(text, "cluster.yaml"))  # the rewrite would turn 010 into 8 before anything checks it
+    return yaml.safe_dump(tree, sort_keys=False)

@@ -36,10 +36,10 @@ class ClusterFile:
     ssh: SshConfig
 
     @classmethod
-    def load(cls, path: Path, text: str | None = None) -> ClusterFile:
-        """Raises ConfigError, Refused, OSError."""
+    def load(cls, path: Path, text: str | None = None, *, is_in_use: bool = False) -> ClusterFile:
+        """is_in_use: the file only identifies an existing cluster, see `validate`. Raises ConfigError, Refused, OSError."""
         text = read(path) if text is None else text
-        config, warnings = validate(text, str(path), is_on_server=False)
+        config, warnings = validate(text, str(path), is_on_server=False, is_in_use=is_in_use)
         if not (config.machines.hosts or config.machines.pools):
             raise Refused(f"{path} has no machines: add machines.hosts or machines.pools (see docs/guides/clusters.md)")
         for warning in warnings:

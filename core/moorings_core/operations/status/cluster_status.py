@@ -54,6 +54,7 @@ async def _read(client: HttpClient, server: str, now: datetime, *, is_lab: bool)
         *await failed_swaps(client),
         *await stranded_volumes(client),
         *await volume_backups(client, now),
+        *findings.cluster_file(config_map),
         *findings.ca_rotation(config_map),
         *findings.cloud(config.cloud.backend, config_map, server),
         *findings.backups(config.server.backups, newest_backup, server, now, required=not is_lab),
