@@ -2,10 +2,11 @@
 ARG BASE=docker.io/library/debian:12-slim
 
 FROM ${BASE} AS system
+# What the backends declare. `make cli-reference` writes this line, and that of EXTRAS.
+ARG BACKEND_PACKAGES="bird2 btrfs-progs cryptsetup-bin e2fsprogs lvm2 nfs-common thin-provisioning-tools wireguard-go xfsprogs"
 RUN apt-get update -q \
  && DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends \
-    python3 ca-certificates kmod nftables iproute2 libbpf1 bird2 wireguard-go \
-    e2fsprogs xfsprogs btrfs-progs lvm2 thin-provisioning-tools cryptsetup-bin nfs-common netbase mount udev \
+    python3 ca-certificates kmod nftables iproute2 libbpf1 netbase mount udev $BACKEND_PACKAGES \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 
 FROM system AS build

@@ -51,6 +51,24 @@ The units are `ns`, `us`, `ms`, `s`, `m`, `h` and `d`.
 `moorings backends` lists the installed backends, and `moorings backends NAME` prints the parameters of one.
 `moorings schema` prints a JSON Schema for editors.
 
+## How values are read
+
+Where text is expected, it stays as typed: `012345`, `1.10` and `no` need no quotes, in the file or in `moorings swap -p`.
+They do need them in a file for `moorings server --config`, in what kubectl or Helm reads, and in values without a declared type.
+
+| refused | write instead |
+| --- | --- |
+| a number with a leading zero, except in a file mode | `10` for `010` |
+| a size in millibytes, a negative size, `.nan` or `.inf` | `100Mi` for `100m` |
+| a resource to encrypt that does not exist; of a custom resource, only the form is checked | `secrets` for `Secrets` |
+| a parameter that `class` would hide | the parameter inside `class` |
+| two default classes, or a `maxAge` of backups below `every` | `180d` for six months |
+
+A cluster that already has such a value keeps running with it, and can be swapped and upgraded. `moorings cluster status` reports those in
+the stored file until `moorings apply` corrects them. A server logs those in its `--config`, including misread passwords.
+
+A file has at most 8 MiB and 100 levels. Aliases and merge keys may add 2 MiB, with each value counting 16 bytes more than its text.
+
 ## Changing a running cluster
 
 `moorings diff -f FILE` shows how a cluster differs from a file, and `moorings apply -f FILE` makes it match.

@@ -10,6 +10,7 @@ import sysconfig
 import tempfile
 from pathlib import Path
 
+from moorings_core.config.needs import all_needs
 from moorings_core.operations.bundles import building
 from moorings_core.operations.bundles.platforms import PYTHONS, Platform
 from moorings_core.operations.bundles.wheels import BundleError
@@ -26,7 +27,7 @@ def main() -> None:
     hosts = Platform(python, platform.machine(), int(glibc.removeprefix("2.")))
     with tempfile.TemporaryDirectory() as directory:
         try:
-            building.build(hosts, building.SDK_EXTRAS, Path(directory))
+            building.build(hosts, building.bundled_extras(declared.need for declared in all_needs()), Path(directory))
         except BundleError as error:
             sys.exit(f"setup: {error}")
 

@@ -22,7 +22,7 @@ def install(site: Path, name: str, text: str, entry_points: str) -> None:
 def install_example_addon(site: Path) -> None:
     """Install the addon `kernels` of docs/guides/extending.md, with the entry points that stand there."""
     page = EXTENDING.read_text()
-    tables = next(part for part in page.split("```toml\n") if part.startswith('[project.entry-points."moorings.addon"]')).split("```")[0]
+    tables = page.split("```toml\n")[2].split("```")[0]
     entry_points = tables.replace('[project.entry-points."', "[").replace('"]', "]").replace('"', "")
     install(site, "kernels", page.split("```python\n")[1].split("```")[0], entry_points)
 

@@ -7,12 +7,26 @@ from collections.abc import Mapping
 from ipaddress import IPv4Network
 from typing import Any
 
-from moorings_core.bird.parameters import BGP
+from moorings_core.bird.parameters import BGP, BIRD
 from moorings_core.config import parameter_types
 from moorings_core.config.parameter_types import LABELS, TEXT, TEXTS, shaped
+from moorings_core.ports.needs import Need
 from moorings_core.ports.parameters import Capability, Check, Declaration, Parameter, always
 from moorings_core.ports.shapes import Either, Field, Flag, ListOf, Number, Record, Whole, Words
 
+AWS_SDK = Need("aws", python_module="boto3", extra="aws", roles=("server",))
+GCE_SDK = Need("gce", python_module="google.cloud.compute_v1", extra="gce", roles=("server",))
+LIBVIRT_BINDING = Need(
+    "libvirt",
+    packages=["python3-libvirt"],
+    roles=("server", "node"),
+    python_module="libvirt",
+    extra="libvirt",
+    build_packages=["gcc", "libvirt-dev", "pkg-config", "python3-dev"],
+    in_image=False,
+)
+"""It has no wheel, so hosts get their distribution's package"""
+S3 = Declaration(meaning="backups in a bucket of S3", needs=[AWS_SDK])
 POOL = Record(
     (
         Field("name", TEXT, "the name by which Services ask for the pool", "pool-INDEX"),
@@ -119,6 +133,7 @@ METAL = Declaration(
     ),
     meaning="addresses for LoadBalancer Services, announced by ARP, neighbour discovery and BGP",
     capabilities=_metal_capabilities,
+    needs=[BIRD],
     address_pools="pools",
     election_leases="metal-",
 )
@@ -166,6 +181,7 @@ AWS = Declaration(
     ),
     meaning="network load balancers, nodes and routes of AWS",
     capabilities=_vendor_capabilities,
+    needs=[AWS_SDK],
     located_by=("region",),
     initializes_nodes=True,
 )
@@ -279,6 +295,7 @@ GCE = Declaration(
     ),
     meaning="load balancers, machines and routes of Google Compute Engine",
     capabilities=_vendor_capabilities,
+    needs=[GCE_SDK],
     located_by=("project", "region"),
     initializes_nodes=True,
 )
@@ -363,6 +380,7 @@ LIBVIRT = Declaration(
     ),
     meaning="virtual machines of libvirt as nodes, and addresses for LoadBalancer Services from pools",
     capabilities=_metal_capabilities,
+    needs=[LIBVIRT_BINDING, BIRD],
     address_pools=METAL.address_pools,
     election_leases=METAL.election_leases,
     initializes_nodes=True,

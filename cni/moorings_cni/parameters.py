@@ -6,9 +6,10 @@ import json
 import re
 from typing import Any
 
-from moorings_core.bird.parameters import BGP
+from moorings_core.bird.parameters import BGP, BIRD
 from moorings_core.config import parameter_types
 from moorings_core.config.parameter_types import TEXT, shaped
+from moorings_core.ports.needs import Need
 from moorings_core.ports.network import NetworkError
 from moorings_core.ports.parameters import Capability, Declaration, Parameter, always
 from moorings_core.ports.shapes import Anything, Field, ListOf, Record, Text, Whole, Words
@@ -108,9 +109,18 @@ VXLAN = Declaration(
             "directRouting", parameter_types.TRUE_OR_FALSE, "plain routes to nodes on the same subnet", "false", parameter_types.flag
         ),
     ),
+    needs=[Need("vxlan", kernel_module="vxlan", link=("vxlan", "id", "1", "dstport", "4789"))],
     meaning="tunnels over any network between nodes that passes UDP",
     filters_pods=True,
     capabilities=always(*CAPABILITIES),
+)
+WIREGUARD_GO = Need(
+    "wireguard-go",
+    ["wireguard-go"],
+    ["wireguard-go"],
+    when=lambda parameters: parameters.get("implementation") == "userspace",
+    purpose="WireGuard in user space",
+    device="/dev/net/tun",
 )
 WIREGUARD = Declaration(
     (
@@ -118,6 +128,7 @@ WIREGUARD = Declaration(
         Parameter("listenPort", "port", "UDP port of WireGuard", "51820", parameter_types.whole(1, 65535)),
         Parameter("implementation", "auto, kernel or userspace", "the kernel's module or wireguard-go", "auto", _implementation),
     ),
+    needs=[Need("wireguard", kernel_module="wireguard", link=("wireguard",), fallback=WIREGUARD_GO), WIREGUARD_GO],
     meaning="encrypted tunnels over any network between nodes that passes UDP",
     filters_pods=True,
     capabilities=always(*CAPABILITIES, Capability.ENCRYPTION),
@@ -134,6 +145,7 @@ ROUTED = Declaration(
         ),
     ),
     "routes between nodes, without tunnels",
+    needs=[BIRD],
     filters_pods=True,
     capabilities=always(*CAPABILITIES),
 )

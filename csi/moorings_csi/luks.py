@@ -17,6 +17,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from moorings_core import programs
+from moorings_core.config.needs import missing_program
 from moorings_core.kernel import block_devices, device_mapper
 from moorings_core.kernel.parent_death_signal import tied
 from moorings_core.log import get_logger
@@ -26,6 +27,7 @@ from .direct_io import BLOCK
 from .encryption import HEADER
 from .errors import FailedPrecondition, StorageError, Unavailable
 from .failpoints import failpoint
+from .needs import CRYPTSETUP
 
 log = get_logger(__name__)
 MAGIC = b"LUKS\xba\xbe"
@@ -41,7 +43,7 @@ def problem() -> str:
     """Return why this machine can't encrypt volumes, or ""."""
     if not device_mapper.is_available():
         return "encrypted volumes need the device-mapper, which this kernel lacks (CONFIG_BLK_DEV_DM, CONFIG_DM_CRYPT)"
-    return "" if programs.find("cryptsetup") else "cryptsetup is not installed (apt-get install cryptsetup-bin)"
+    return missing_program(CRYPTSETUP)
 
 
 @contextmanager

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from moorings_core.config import parameter_types
@@ -11,6 +12,7 @@ from moorings_core.ports.parameters import Capability, Check, Declaration, Param
 from moorings_core.ports.shapes import Either, Field, Flag, Record
 
 from . import encryption
+from .needs import FILE_SYSTEMS, LOOP, device_needs, is_on
 
 FS_TYPES = ("ext4", "xfs", "btrfs")
 SMALLEST_POOL = 512 << 20
@@ -56,12 +58,6 @@ def class_parameter(*known: str) -> Parameter:
         return f"{unknown[0]!r} is not a parameter of its StorageClasses; known: {', '.join(known)}" if unknown else ""
 
     return Parameter("class", "mapping", f"parameters of the StorageClass, in place of {', '.join(known[:-1])} and {known[-1]}", "", check)
-
-
-def is_on(parameters: Mapping[str, Any], switch: str) -> bool:
-    """Whether an entry of `storage` sets a parameter of its StorageClass to true, in `class` or else beside it."""
-    of_class = parameters.get("class") or {}
-    return str(of_class.get(switch, parameters.get(switch))).lower() == "true"
 
 
 def class_capabilities(
@@ -186,8 +182,14 @@ IMAGE = Declaration(
     ),
     "a volume is a file behind a loop device",
     capabilities=_image_capabilities,
+    needs=[LOOP, *device_needs(FS_TYPES)],
 )
-BTRFS = Declaration((*_file_pool(("btrfs",)), *_pool(_not_shared)), "a volume is a btrfs subvolume", capabilities=device_capabilities)
+BTRFS = Declaration(
+    (*_file_pool(("btrfs",)), *_pool(_not_shared)),
+    "a volume is a btrfs subvolume",
+    capabilities=device_capabilities,
+    needs=[FILE_SYSTEMS["btrfs"], replace(LOOP, when=lambda parameters: parameters.get("poolSize"), purpose="a pool in a file")],
+)
 HOSTPATH = Declaration(
     _pool(parameter_types.word_flag), meaning="a volume is a directory, whose size is not enforced", capabilities=_hostpath_capabilities
 )
@@ -214,4 +216,5 @@ EXTERNAL = Declaration(
     ),
     meaning="any CSI driver's program",
     takes_driver_name=True,
+    needs=device_needs(FS_TYPES),
 )

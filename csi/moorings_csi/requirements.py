@@ -10,9 +10,8 @@ from typing import Any
 from . import luks
 from .errors import StorageError
 from .mkfs import MKFS, available_types
+from .needs import FILE_SYSTEMS
 from .pool_filesystem import type_of
-
-PACKAGES = {"ext4": "e2fsprogs", "xfs": "xfsprogs", "btrfs": "btrfs-progs"}
 
 
 def check(parameters: Mapping[str, Any], always: str = "") -> None:
@@ -40,7 +39,7 @@ def is_encrypted(parameters: Mapping[str, Any], switch: str = "encrypted") -> bo
 def _lacking(fs_type: str) -> str:
     program = MKFS[fs_type][0] if fs_type in MKFS else ""
     if program and not shutil.which(program):
-        return f"{program} is not installed (apt-get install {PACKAGES[fs_type]})"
+        return f"{program} is not installed (apt-get install {' '.join(FILE_SYSTEMS[fs_type].packages)})"
     return f"this kernel has no {fs_type}"
 
 

@@ -8,6 +8,7 @@ from ipaddress import ip_address, ip_network
 from typing import Any
 
 from moorings_core.config.parameter_types import LABELS, TEXT, TEXTS, flag, mapping, one_of, shaped, whole
+from moorings_core.ports.needs import Need
 from moorings_core.ports.objects import Object
 from moorings_core.ports.parameters import Capability, Declaration, Parameter, always
 
@@ -131,6 +132,7 @@ HAPROXY = Declaration(
     ),
     "Ingress and the Gateway API, served by HAProxy on the nodes",
     capabilities=always(Capability.ROUTES),
+    needs=[Need("haproxy", ["haproxy"], ["haproxy"], service="haproxy", in_image=False)],
     lab_defaults={"issuer": "local"},
     server_rules=(
         _rule("", ["secrets", "configmaps", "services"], READ + WRITE),

@@ -1,7 +1,16 @@
 """Parameters of the service proxies and cluster DNS."""
 
 from moorings_core.config import parameter_types
+from moorings_core.ports.needs import Need
 from moorings_core.ports.parameters import Declaration, Parameter
+
+
+def _ebpf_problem() -> str:
+    """Programs that are already compiled, as in the image, need no clang."""
+    from .ebpf import compiler  # here: reading a cluster file imports no backend
+
+    return compiler.missing()
+
 
 POD_SOCKETS = Parameter(
     "podSockets",
@@ -12,8 +21,12 @@ POD_SOCKETS = Parameter(
 )
 """Every proxy accepts it, because a swap keeps `services.parameters`"""
 NFTABLES = Declaration((POD_SOCKETS,), meaning="nf_tables maps")
-IPVS = Declaration((POD_SOCKETS,), meaning="the kernel's IP virtual servers")
-EBPF = Declaration((POD_SOCKETS,), meaning="BPF programs connect the node's TCP sockets to endpoints; nf_tables handles all other traffic")
+IPVS = Declaration((POD_SOCKETS,), meaning="the kernel's IP virtual servers", needs=[Need("ip_vs", kernel_module="ip_vs")])
+EBPF = Declaration(
+    (POD_SOCKETS,),
+    meaning="BPF programs connect the node's TCP sockets to endpoints; nf_tables handles all other traffic",
+    needs=[Need("ebpf", ["clang"], ["clang"], probe=_ebpf_problem, in_image=False)],
+)
 DNS = Declaration(meaning="a DNS server on each node")
 EXTERNAL_PROXY = Declaration((POD_SOCKETS,), meaning="kube-proxy or another proxy that you run")
 EXTERNAL_DNS = Declaration(meaning="CoreDNS or another server that you run")

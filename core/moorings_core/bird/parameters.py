@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from moorings_core.config.parameter_types import LABELS, TEXT
+from moorings_core.ports.needs import Need
 from moorings_core.ports.shapes import Either, Field, Flag, ListOf, Record, Text, Whole, Words
 
+BIRD = Need("bird", ["bird"], ["bird2"], when=lambda parameters: parameters.get("bgp"), purpose="BGP", service="bird")
 AS_NUMBER = Whole(1, (1 << 32) - 1)
 HOLD_TIME = Whole(0, 65535)
 EXPRESSION = Record(

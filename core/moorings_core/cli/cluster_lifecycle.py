@@ -125,7 +125,7 @@ def delete(file: Path, review: Review, delete_data: bool) -> None:
 
 @click.command()
 @click.argument("output", type=NEW_FILE)
-@click.option("-f", "--file", type=EXISTING_FILE, help="include the SDK of the cloud that this cluster file uses")
+@click.option("-f", "--file", type=EXISTING_FILE, help="include the backends and the cloud SDKs that this cluster file uses")
 @click.option("--python", type=click.Choice(PYTHONS), default=PYTHONS[0], show_default=True, help="the Python version of the hosts")
 @click.option(
     "--architecture",
@@ -150,7 +150,8 @@ def bundle(output: Path, file: Path | None, python: str, architecture: str, glib
         raise click.UsageError(f"{output} exists: choose another name, or remove it")
     with tempfile.TemporaryDirectory() as directory:
         platform = Platform(python, architecture, int(glibc.removeprefix("2.")))
-        built = building.build(platform, building.extras_of(load_text(read(file) if file else "", str(file))), Path(directory), additions)
+        config = load_text(read(file) if file else "", str(file))
+        built = building.build(platform, building.extras_of(config), Path(directory), additions, building.packages_of(config))
         built.save(output)
     click.echo(f"{output}: release {built.release}, {len(built.wheels)} wheels, {output.stat().st_size >> 20} MiB")
 

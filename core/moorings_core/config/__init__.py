@@ -2,7 +2,8 @@
 
 `yaml_documents` normalizes YAML as people save it, `yaml_reader` parses it into typed values with errors that name file, line and
 field, and `cluster_file` is the file's schema. A new cluster's file has to pass `validation`, too, with `cidr_checks` and
-`parameters`. `backends` looks backends up by entry point; none is imported otherwise. Text comes from a file or from the
+`parameters`. `typed_text` quotes the text in new input, and `value_checks` finds values that do not mean what they say.
+`backends` looks backends up by entry point; none is imported otherwise. Text comes from a file or from the
 ConfigMap kube-system/moorings of a running cluster; a `ports.cluster.ClusterConfig` goes out.
 """
 

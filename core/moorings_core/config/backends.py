@@ -22,6 +22,8 @@ if TYPE_CHECKING:  # most agents need neither, and their classes take 20 ms to m
     from moorings_core.ports.store import Store, StoreContext
 
 PREFIX = "moorings."
+DECLARED = f"{PREFIX}backends"
+"""The group in which one entry point, PORT.NAME, stands for a declaration and its backend"""
 
 
 class UnknownBackend(MooringsError):
@@ -42,7 +44,13 @@ class BrokenBackend(MooringsError):
 
 def installed(port: str) -> dict[str, EntryPoint]:
     """Return the backends of a port ("network", "proxy", "storage", "cloud", "store", "runtime", "dns", "addon", "disks") by name."""
-    return {entry.name: entry for entry in _all() if entry.group == f"{PREFIX}{port}"}
+    declared = {}
+    for entry in _all():
+        if entry.group == DECLARED:
+            its_port, _, name = entry.name.partition(".")
+            if its_port == port.removesuffix(".parameters"):
+                declared[name] = entry
+    return declared | {entry.name: entry for entry in _all() if entry.group == f"{PREFIX}{port}"}
 
 
 def load(port: str, name: str) -> Backend[Any, Any]:
@@ -61,7 +69,7 @@ def registered(group: str, name: str) -> Any:
     if name not in found:
         raise UnknownBackend(group, name, sorted(found))
     try:
-        return found[name].load()
+        return _imported(found[name], is_declaration=group.endswith(".parameters"))
     except Exception as error:  # a module of any package
         port = group.removesuffix(".parameters")
         raise BrokenBackend(f"the {port} backend {name!r} ({found[name].value}) can't be imported: {reason_of(error)}") from error
@@ -100,6 +108,15 @@ def check(port: str, name: str, parameters: Mapping[str, Any]) -> None:
     if isinstance(found, Preflight):
         named_paths.share_parameters(port, parameters, create=False)
         found.check(parameters)
+
+
+def _imported(entry: EntryPoint, *, is_declaration: bool) -> Any:
+    target = entry.load()
+    if entry.group != DECLARED:
+        return target
+    if not getattr(target, "implementation", ""):
+        raise TypeError(f'an entry point of {DECLARED} has to be a Declaration with implementation="MODULE"')
+    return target if is_declaration else entry._replace(value=target.implementation).load()
 
 
 @functools.cache

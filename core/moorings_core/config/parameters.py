@@ -79,7 +79,12 @@ def default_backend(section: str) -> str:
 def declaration(port: str, backend: str) -> Declaration | None:
     """Return what a backend declares, None where it declares nothing. Raises BrokenBackend."""
     group = f"{port}.parameters"
-    return registered(group, backend) if backend in installed(group) else None
+    if backend not in installed(group):
+        return None
+    declared = registered(group, backend)
+    if not isinstance(declared, Declaration):
+        raise BrokenBackend(f"the entry point {backend!r} of moorings.{group} has to be a Declaration")
+    return declared
 
 
 def capabilities(port: str, backend: str, parameters: Mapping[str, Any]) -> frozenset[Capability] | None:
@@ -98,10 +103,11 @@ def is_routed_outside(network: NetworkConfig) -> bool:
 
 def declarations(port: str) -> Mapping[str, Declaration | None]:
     """Return what each installed backend of a port declares; None where that is nothing, or can't be imported."""
-    return {name: _importable(port, name) for name in sorted(installed(port))}
+    return {name: importable_declaration(port, name) for name in sorted(installed(port))}
 
 
-def _importable(port: str, backend: str) -> Declaration | None:
+def importable_declaration(port: str, backend: str) -> Declaration | None:
+    """As `declaration`, but None for one that can't be imported."""
     try:
         return declaration(port, backend)
     except BrokenBackend:  # reported where somebody chooses it
@@ -110,7 +116,7 @@ def _importable(port: str, backend: str) -> Declaration | None:
 
 def shapes(port: str, backend: str) -> Mapping[str, Shape]:
     """Return the shapes of the parameters that a backend accepts; none for one that declares nothing or can't be imported."""
-    own = _importable(port, backend)
+    own = importable_declaration(port, backend)
     return {name: shape_of(parameter) for name, parameter in _known(port, own).items()} if own else {}
 
 
@@ -145,7 +151,7 @@ def ignored(config: ClusterConfig) -> Iterator[Problem]:
     first: dict[str, int] = {}
     for i, storage in enumerate(config.storage):
         chief = first.setdefault(storage.backend, i)
-        own = _importable("storage", storage.backend)
+        own = importable_declaration("storage", storage.backend)
         for parameter in own.parameters if own and chief != i else ():
             given, name = storage.parameters, parameter.name
             if parameter.shared and name in given and given[name] != config.storage[chief].parameters.get(name):
@@ -155,7 +161,7 @@ def ignored(config: ClusterConfig) -> Iterator[Problem]:
 
 def hidden(use: Use) -> Iterator[Problem]:
     """Yield the parameters of a StorageClass that do not reach it, because `class` replaces them."""
-    own = _importable(use.port, use.backend)
+    own = importable_declaration(use.port, use.backend)
     of_class = use.parameters.get("class")
     if own is None or not of_class or not isinstance(of_class, Mapping):
         return
@@ -172,7 +178,7 @@ def hidden(use: Use) -> Iterator[Problem]:
 
 def incomplete(use: Use) -> Iterator[Problem]:
     """Yield the parameters that have no effect without another one."""
-    own = _importable(use.port, use.backend)
+    own = importable_declaration(use.port, use.backend)
     for parameter in own.parameters if own and use.is_first else ():
         if parameter.only_with and use.parameters.get(parameter.name) and not use.parameters.get(parameter.only_with):
             yield Problem(f"{use.path}.{parameter.name}", f"has no effect without {parameter.only_with}: add that, or remove it")

@@ -1,8 +1,8 @@
-"""What a backend says of itself before it is chosen: the parameters that it takes in the cluster file.
+"""What a backend says of itself before it is chosen: its parameters, its capabilities, and what it needs of a machine.
 
-A `Declaration` is found by an entry point of the group `moorings.PORT.parameters` with the backend's name, apart from the backend, so that
-reading a cluster file imports none. The check of the file, its errors and `moorings backends` all come from it. A backend without one
-goes on working: nothing is known of its parameters, so any are passed on.
+A `Declaration` is found by the entry point PORT.NAME of the group `moorings.backends`, and names the backend, so that reading a cluster
+file imports none. The two may also be registered apart, under NAME in `moorings.PORT.parameters` and `moorings.PORT`. A backend without a
+declaration goes on working: nothing is known of its parameters, so any are passed on.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any, TypeVar
 
+from .needs import Need
 from .objects import Object
 from .shapes import Shape
 
@@ -81,7 +82,7 @@ class Parameter:
 
 @dataclass(frozen=True, slots=True)
 class Declaration:
-    """All parameters of a backend, and what it is in a few words. Whether a machine has what it needs says its own `check(parameters)`.
+    """All parameters of a backend, and what it is in a few words.
 
     The rules are those of a ClusterRole ({"apiGroups": [""], "resources": ["configmaps"], "verbs": ["get"]}): what an addon's component
     beside the API server may do, and what those on nodes may do beyond what every node may. The latter holds for all nodes.
@@ -99,6 +100,8 @@ class Declaration:
     controller_in_server: a storage backend whose CSI controller service runs in the server, see `storage`.
     capabilities: returns what the backend offers with the given parameters. Without it, nothing is known about that. What depends on
     the host counts only if the parameters guarantee it.
+    needs: all that it may need of a machine; each says for which parameters.
+    implementation: in the group `moorings.backends`: the backend, as "module" or "module:attribute".
     """
 
     parameters: Sequence[Parameter] = ()
@@ -117,6 +120,8 @@ class Declaration:
     fences: bool = False
     controller_in_server: bool = False
     capabilities: Callable[[Mapping[str, Any]], Collection[Capability]] | None = None
+    needs: Sequence[Need] = ()
+    implementation: str = ""
 
 
 def always(*items: T) -> Callable[[Mapping[str, Any]], Sequence[T]]:

@@ -17,7 +17,7 @@ from moorings_core.api.config_passwords import write_passwords
 from moorings_core.client.resources import CONFIG_MAPS, SERVICE_CIDRS
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.config.passwords import extract_passwords
-from moorings_core.config.validation import validate
+from moorings_core.config.validation import added_errors, validate
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict, MooringsError, NotFound
@@ -34,7 +34,7 @@ DIGEST_VERSION = "v1"
 """A release that computes digests differently has to compare with this version's, or an upgrade would undo `moorings swap`"""
 
 
-async def completed(client: Client, text: str) -> str:
+async def completed(client: Client, text: str, stored: str = "") -> str:
     """Return a valid cluster file, with the cluster's Service ranges where the values name none. Raises MooringsError."""
     tree = yaml.safe_load(text)
     services = tree.setdefault("services", {})
@@ -44,7 +44,7 @@ async def completed(client: Client, text: str) -> str:
         except NotFound:
             raise MooringsError("this cluster has no ServiceCIDR objects: set the value services.CIDRs to its Service range") from None
     text = yaml.safe_dump(tree, sort_keys=False)
-    validate(text, "the chart's values", is_on_server=False)
+    validate(text, "the chart's values", is_on_server=False, is_in_use=bool(stored) and not added_errors(stored, text))
     return text
 
 
@@ -66,8 +66,8 @@ async def store_first(client: Client, text: str) -> None:
 async def apply(client: Client, text: str, ports: Collection[str], swap: Callable[[Spec], Awaitable[object]]) -> None:
     """Store what no swap changes, then swap each of the ports whose values have changed. Raises MooringsError."""
     await store_first(client, text)
-    text = await completed(client, text)
     config_map = await client.get(CONFIG_MAPS, NAME, NAMESPACE)
+    text = await completed(client, text, config_map["data"][FILE])
     for port in SWITCHES.keys() - set(ports):
         if (backend := Section(port).read(config_map["data"][FILE]).backend) not in EXTERNAL_NAMES:
             switch = f"{SWITCHES[port]}.enabled"

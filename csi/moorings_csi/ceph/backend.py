@@ -9,19 +9,19 @@ from typing import TYPE_CHECKING, Any
 
 from moorings_core import programs
 from moorings_core.kernel import filesystems
+from moorings_core.ports.needs import Need
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.storage import ControllerContext
 from moorings_csi import encryption, luks, requirements
 from moorings_csi.errors import StorageError
 
-from .parameters import driver_name
+from .parameters import FUSE_CLIENT, RBD_DAEMON, TOOLS, driver_name
 
 if TYPE_CHECKING:
     from moorings_csi.ledger import Role
 
     from .driver import CephDriver
 
-CLIENTS = {"ceph": "ceph-common", "rados": "ceph-common", "rbd": "ceph-common"}
 ADVICE = "build the chart's image with PACKAGES=ceph-common; in a clone, `scripts/setup.sh ceph` unpacks what labs need"
 
 
@@ -45,7 +45,7 @@ class Rbd:
         from . import krbd
 
         in_kernel = _is_in_kernel(parameters, "rbd", krbd.is_available)
-        _require(CLIENTS if in_kernel else CLIENTS | {"qemu-storage-daemon": "qemu-system-common qemu-block-extra"})
+        _require([TOOLS] if in_kernel else [TOOLS, RBD_DAEMON])
         requirements.check({"fsType": parameters.get("fsType")})
         if str(parameters.get(encryption.ENCRYPTED)).lower() == "true" and (problem := luks.problem()):
             raise StorageError(problem)
@@ -64,12 +64,12 @@ class Cephfs:
     def check(self, parameters: Mapping[str, Any]) -> None:
         """Raise StorageError where this machine can't mount CephFS."""
         if not _is_in_kernel(parameters, "ceph", lambda: filesystems.is_known("ceph")):
-            _require({"ceph": "ceph-common", "ceph-fuse": "ceph-fuse"})
+            _require([FUSE_CLIENT])
 
 
 def require_clients() -> None:
     """Raise StorageError where this machine lacks the programs that manage images."""
-    _require(CLIENTS)
+    _require([TOOLS])
 
 
 def _on_node(backend: str, context: NodeContext, role: Role, parameters: Mapping[str, Any]) -> CephDriver:
@@ -92,9 +92,10 @@ def _is_in_kernel(parameters: Mapping[str, Any], module: str, is_available: Call
     return False
 
 
-def _require(packages: Mapping[str, str]) -> None:
-    if missing := [name for name in packages if not programs.find(name)]:
-        advice = f"apt-get install {' '.join(dict.fromkeys(packages[name] for name in missing))}"
+def _require(needs: list[Need]) -> None:
+    if missing := {name: need for need in needs for name in need.programs if not programs.find(name)}:
+        packages = dict.fromkeys(package for need in missing.values() for package in need.packages)
+        advice = f"apt-get install {' '.join(packages)}"
         raise StorageError(f"not installed: {', '.join(missing)} ({advice}; {ADVICE})")
 
 

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
 from moorings_core.config import parameter_types
 from moorings_core.config.parameter_types import TEXT, TEXTS, shaped
+from moorings_core.ports.needs import Need
 from moorings_core.ports.parameters import Capability, Declaration, Parameter, SecretUse
 from moorings_core.ports.shapes import Either
 from moorings_csi import encryption
+from moorings_csi.needs import device_needs
 from moorings_csi.parameters import CLASS, FS_TYPES, class_capabilities, device_capabilities
 
 POOL = "volumes"
@@ -75,6 +78,13 @@ def _connection(backend: str, monitors: str, calls: Sequence[str]) -> tuple[Para
     )
 
 
+def _of_client(client: str, need: Need) -> Need:
+    return replace(need, when=lambda parameters: parameters.get("client") == client, purpose=f"the {client} client", in_image=False)
+
+
+TOOLS = Need("ceph-common", ["ceph", "rados", "rbd"], ["ceph-common"], roles=("server", "node"), in_image=False)
+RBD_DAEMON = Need("qemu-storage-daemon", ["qemu-storage-daemon"], ["qemu-system-common", "qemu-block-extra"], device="/dev/fuse")
+FUSE_CLIENT = Need("ceph-fuse", ["ceph", "ceph-fuse"], ["ceph-common", "ceph-fuse"], device="/dev/fuse")
 CEPH = Declaration(
     (
         Parameter("pool", "text", "pool of the images", POOL, check_name, in_class=True),
@@ -85,6 +95,7 @@ CEPH = Declaration(
     ),
     "a volume is an RBD image of Ceph, and follows its pod when a node is lost",
     capabilities=device_capabilities,
+    needs=[TOOLS, _of_client("kernel", Need("rbd", kernel_module="rbd")), _of_client("userspace", RBD_DAEMON), *device_needs(FS_TYPES)],
     csi_driver={"attachRequired": True, "storageCapacity": False, "volumeLifecycleModes": ["Persistent"]},
     takes_driver_name=True,
     fences=True,
@@ -98,6 +109,7 @@ CEPHFS = Declaration(
         *_connection("cephfs", "the monitors of `ceph`; in a lab, the lab's Ceph", ()),
     ),
     "a volume is a directory of CephFS with a quota, which pods on many nodes share",
+    needs=[_of_client("kernel", Need("cephfs", kernel_module="ceph")), _of_client("userspace", FUSE_CLIENT)],
     capabilities=partial(class_capabilities, offered=(Capability.SHARED_VOLUMES, Capability.SNAPSHOTS)),
     csi_driver={"attachRequired": False, "storageCapacity": False, "volumeLifecycleModes": ["Persistent"]},
     takes_driver_name=True,

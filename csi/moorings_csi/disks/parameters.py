@@ -12,6 +12,7 @@ from moorings_core.config.parameter_types import TEXT, TEXTS, shaped
 from moorings_core.ports.parameters import Capability, Declaration, Parameter
 from moorings_core.ports.shapes import Either, Record
 from moorings_csi import encryption
+from moorings_csi.needs import device_needs
 from moorings_csi.parameters import CLASS, CLASS_VALUE, FS_TYPES, class_shape, device_capabilities
 
 
@@ -68,6 +69,7 @@ def disks_declaration(
         takes_driver_name=True,
         controller_in_server=in_server,
         capabilities=capabilities,
+        needs=device_needs(types, luks_switch),
     )
 
 

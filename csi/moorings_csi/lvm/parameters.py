@@ -4,14 +4,18 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 from moorings_core.config import parameter_types
 from moorings_core.config.parameter_types import TEXT, TEXTS, shaped
+from moorings_core.ports.needs import Need
 from moorings_core.ports.parameters import Declaration, Parameter
 from moorings_core.ports.shapes import Either, Record
 from moorings_csi import encryption
+from moorings_csi.needs import LOOP, device_needs, is_on
 from moorings_csi.parameters import CLASS, CSI_DRIVER, SMALLEST_POOL, class_parameter, device_capabilities
 
 FS_TYPES = ("ext4", "xfs")
@@ -48,6 +52,15 @@ def _check_devices(value: Any) -> str:
     return ""
 
 
+TOOLS = Need("lvm", ["lvm"], ["lvm2"], kernel_module="dm_mod")
+THIN_TOOLS = Need(
+    "thin_check",
+    ["thin_check"],
+    ["thin-provisioning-tools"],
+    when=partial(is_on, switch="thin"),
+    purpose="thin volumes",
+    kernel_module="dm_mod",
+)
 _FLAG = parameter_types.TRUE_OR_FALSE
 LVM = Declaration(
     (
@@ -91,5 +104,6 @@ LVM = Declaration(
     ),
     "a volume is a logical volume of LVM",
     capabilities=device_capabilities,
+    needs=[TOOLS, THIN_TOOLS, *device_needs(FS_TYPES), replace(LOOP, roles=(), purpose="a lab's volume groups")],
     csi_driver={"volumeLifecycleModes": ["Persistent"]},
 )

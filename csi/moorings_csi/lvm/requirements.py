@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from moorings_core import programs
+from moorings_core.config.needs import missing_program
 from moorings_core.kernel import device_mapper
 from moorings_csi import requirements
 from moorings_csi.errors import StorageError
 
-from .parameters import THIN_POOL
+from .parameters import THIN_POOL, THIN_TOOLS, TOOLS
 
 THIN_POOL_WITHOUT_THIN = f"{THIN_POOL} is for thin volumes: add thin: true"
 
@@ -22,8 +22,8 @@ def check(parameters: Mapping[str, Any]) -> None:
         raise StorageError(THIN_POOL_WITHOUT_THIN)
     if not device_mapper.is_available():
         raise StorageError("this kernel has no device-mapper (CONFIG_BLK_DEV_DM), which LVM needs; the backend image works without it")
-    if not programs.find("lvm"):
-        raise StorageError("lvm is not installed (apt-get install lvm2)")
+    if reason := missing_program(TOOLS):
+        raise StorageError(reason)
     if is_thin and (reason := thin_problem()):
         raise StorageError(reason)
     requirements.check(parameters)
@@ -31,4 +31,4 @@ def check(parameters: Mapping[str, Any]) -> None:
 
 def thin_problem() -> str:
     """Return why thin pools can't be used, or "". Without thin_check, LVM creates one but does not activate it after a reboot."""
-    return "" if programs.find("thin_check") else "thin_check is not installed (apt-get install thin-provisioning-tools)"
+    return missing_program(THIN_TOOLS)

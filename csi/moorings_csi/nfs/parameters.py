@@ -9,10 +9,12 @@ from typing import Any
 
 from moorings_core.config import parameter_types
 from moorings_core.config.parameter_types import TEXT, shaped
+from moorings_core.ports.needs import Need
 from moorings_core.ports.parameters import Capability, Declaration, Parameter
 from moorings_csi.parameters import CLASS, class_capabilities, class_parameter
 
 MAX_PATH = 1024
+CLIENT = Need("nfs", ["mount.nfs"], ["nfs-common"], kernel_module="nfs")
 
 
 @shaped(TEXT)
@@ -50,6 +52,7 @@ NFS = Declaration(
         class_parameter("server", "path"),
     ),
     "a volume is a directory on an NFS export, whose size is not enforced",
+    needs=[CLIENT],
     capabilities=partial(class_capabilities, offered=(Capability.SHARED_VOLUMES,)),
     # A volume's root has mode 777, and root_squash would refuse the chown for fsGroup.
     csi_driver={"attachRequired": False, "storageCapacity": False, "volumeLifecycleModes": ["Persistent"], "fsGroupPolicy": "None"},

@@ -20,9 +20,11 @@ from pathlib import Path
 
 from moorings_core import extras, programs
 from moorings_core.config.backends import check, installed, load
+from moorings_core.config.needs import DeclaredNeed, all_needs
 from moorings_core.config.parameters import declaration
-from moorings_core.kernel import device_mapper, filesystems, packet_filter
+from moorings_core.kernel import filesystems, packet_filter
 from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.needs import Need
 from moorings_core.ports.parameters import Declaration
 from moorings_labs import layout
 from moorings_labs.ceph import daemons as ceph_daemons
@@ -36,7 +38,7 @@ CAPABILITY = {"CAP_NET_ADMIN": 12, "CAP_SYS_ADMIN": 21, "CAP_SYS_RESOURCE": 24}
 INOTIFY_EACH, NODES = 4, 4
 PROBE_SECONDS = 10.0
 FAKETIME_PLACES = ("lib/*/faketime", "lib*/faketime", "local/lib/faketime")
-FOUND_BEYOND_PATH = ("haproxy", "bird", "etcd", "slirp4netns")
+FOUND_BEYOND_PATH = ("etcd", "slirp4netns")
 PACKAGES = {"ip": "iproute2", "nft": "nftables"}
 """Debian's packages of the programs that probe the kernel"""
 
@@ -91,7 +93,7 @@ def require(checks: Sequence[Check]) -> None:
 def install_commands(failures: Sequence[Check]) -> list[str]:
     """Return the shell lines that install what failed checks lack."""
     commands = host_packages.install_commands(package for failure in failures for package in failure.packages())
-    if names := [failure.extra for failure in failures if failure.extra]:
+    if names := [failure.extra for failure in failures if failure.extra in extras.REQUIREMENTS]:
         commands.append(extras.install_command(*names))
     return commands
 
@@ -113,21 +115,46 @@ def _program_check(name: str, package: str, costs: str, needed: bool = False) ->
     return Check(name, partial(program, name, package), costs, needed, lambda: [package])
 
 
-def _file_system_check(name: str, tool: str, package: str, costs: str) -> Check:
-    def packages() -> list[str]:
-        return [] if file_system(name) else _package_if_missing(tool, package)
+def _need_check(users: Sequence[DeclaredNeed]) -> Check:
+    """Return the check of the needs that have one name."""
+    backends: dict[tuple[str, str], list[str]] = {}
+    for port, backend, need in users:
+        backends.setdefault((f"{need.purpose} with " if need.purpose else "", port), []).append(backend)
+    costs = "; ".join(f"{purpose}{port} backend {', '.join(names)}" for (purpose, port), names in backends.items())
+    first = users[0].need
+    return Check(first.name, partial(_need_problem, first), costs, packages=partial(_need_packages, first), extra=first.extra)
 
-    return Check(name, lambda: file_system(name) or program(tool, package), costs, packages=packages)
+
+def _need_problem(need: Need) -> str:
+    if need.probe:
+        return need.probe()
+    if problem := _kernel_problem(need):
+        return _need_problem(need.fallback) if need.fallback else problem
+    for name in need.programs:
+        if not programs.find(name):
+            hint = f" ({host_packages.hint(' '.join(need.packages))})" if need.packages else ""
+            return f"{name} is not installed{hint}"
+    if need.python_module:
+        return _python_modules(need.python_module)
+    if need.packages and not need.programs:
+        return _try(["dpkg", "--status", *need.packages], f"{', '.join(need.packages)} is not installed")
+    return ""
 
 
-def _device_mapper_check(tool: str, package: str, costs: str) -> Check:
-    def packages() -> list[str]:
-        return _package_if_missing(tool, package) if device_mapper.is_available() else []
+def _need_packages(need: Need) -> Sequence[str]:
+    if _kernel_problem(need):
+        return _need_packages(need.fallback) if need.fallback else ()
+    if need.extra:
+        return need.build_packages
+    if need.probe and need.programs and all(map(programs.find, need.programs)):
+        return ()  # it fails for another reason
+    return need.packages
 
-    def probe() -> str:
-        return program(tool, package) if device_mapper.is_available() else "this kernel has no device-mapper"
 
-    return Check(tool, probe, costs, packages=packages)
+def _kernel_problem(need: Need) -> str:
+    if need.link:
+        return link(*need.link)
+    return (need.device and _path(need.device)) or (need.kernel_module and _module(need.kernel_module))
 
 
 def _package_if_missing(name: str, package: str) -> list[str]:
@@ -200,7 +227,9 @@ def _path(path: str) -> str:
 
 
 def _module(name: str) -> str:
-    if not shutil.which("modprobe"):
+    if Path("/sys/module", name).exists() or filesystems.is_known(name):
+        return ""
+    if Path("/lib/modules", os.uname().release).exists() and not shutil.which("modprobe"):
         return f"this kernel has not loaded {name}, and modprobe is not installed ({host_packages.hint('kmod')})"
     return "" if _loadable(name) else f"this kernel has no {name}"
 
@@ -214,23 +243,8 @@ def _sctp() -> str:
     return ""
 
 
-def _virtual_server() -> str:
-    return "" if Path("/proc/net/ip_vs").exists() else _module("ip_vs")
-
-
-def _socket_programs() -> str:
-    from moorings_proxy.ebpf import compiler  # here: no other part of a lab needs it
-
-    return compiler.missing()
-
-
 def _libpcap() -> str:
     return "" if packet_filter.is_available() else "libpcap is not installed"
-
-
-def _wireguard() -> str:
-    """The kernel's module is enough, and so is wireguard-go."""
-    return (program("wireguard-go", "wireguard-go") or _path("/dev/net/tun")) if link("wireguard") else ""
 
 
 def _shaping() -> str:
@@ -292,14 +306,12 @@ NEEDED = (
     ),
     Check("overlay", partial(file_system, "overlay"), "container root file systems", True),
 )
-OPTIONAL = (
+LAB_FEATURES = (
     Check(
         "kubectl", lambda: "" if kubectl_program.find() else "kubectl is not installed", "the demo, the pytest fixtures", extra="kubectl"
     ),
     _program_check("slirp4netns", "slirp4netns", "open labs: registries, DNS and the LAN"),
     Check("tun", partial(_path, "/dev/net/tun"), "open labs: registries, DNS and the LAN"),
-    _program_check("haproxy", "haproxy", "gateway backend haproxy: Ingress and the Gateway API"),
-    _program_check("bird", "bird2", "BGP for pods and load balancers"),
     _program_check("etcd", "etcd-server", "labs with several servers"),
     Check("ceph", ceph_daemons.missing, "labs with the storage backend ceph or cephfs and no monitors"),
     Check("restic", _restic, "backups of volumes"),
@@ -308,15 +320,6 @@ OPTIONAL = (
     _program_check("strace", "strace", "faults disk-full, io-error and slow-disk"),
     Check("libfaketime", _faketime, "fault clock", packages=lambda: ["libfaketime"]),
     Check("libpcap", _libpcap, "filters of `moorings capture`", packages=lambda: ["libpcap0.8"]),
-    Check("aws", partial(_python_modules, "boto3"), "cloud and storage backend aws, backups to S3", extra="aws"),
-    Check("gce", partial(_python_modules, "google.cloud.compute_v1"), "cloud and storage backend gce", extra="gce"),
-    Check(
-        "libvirt",
-        partial(_python_modules, "libvirt"),
-        "cloud and storage backend libvirt",
-        packages=lambda: ["gcc", "libvirt-dev", "pkg-config", "python3-dev"],
-        extra="libvirt",
-    ),
     Check("stages", partial(_python_modules, "jq", "gotpl"), "stages of simulated nodes", extra="stages"),
     _program_check("crun", "crun", "faster starts of containers (runc takes twice as long)"),
     Check(
@@ -324,25 +327,25 @@ OPTIONAL = (
         lambda: snapshotter.refusal(layout.root()),
         "overlayfs for containers, whose files are copied instead (MOORINGS_LAB_ROOT moves labs elsewhere)",
     ),
-    Check("vxlan", partial(link, "vxlan", "id", "1", "dstport", "4789"), "network backend vxlan (routed works without)"),
-    Check("wireguard", _wireguard, "network backend wireguard", packages=lambda: ["wireguard-go"]),
-    Check("loop", lambda: _path("/dev/loop-control") and _module("loop"), "storage backend image, nodes with a disk"),
-    _file_system_check("ext4", "mkfs.ext4", "e2fsprogs", "volumes with fsType ext4, nodes with a disk"),
-    _file_system_check("xfs", "mkfs.xfs", "xfsprogs", "volumes with fsType xfs"),
-    _file_system_check("btrfs", "mkfs.btrfs", "btrfs-progs", "storage backend btrfs, volumes with fsType btrfs"),
     Check("reflink", lambda: reflink(layout.root()), "snapshots and clones by storage backend image without a pool of its own"),
-    _file_system_check("nfs", "mount.nfs", "nfs-common", "storage backend nfs, volumes of type nfs"),
-    _device_mapper_check("lvm", "lvm2", "storage backend lvm"),
-    _device_mapper_check("thin_check", "thin-provisioning-tools", "thin volumes of storage backend lvm"),
-    _device_mapper_check("cryptsetup", "cryptsetup-bin", "encrypted volumes"),
     _program_check("conntrack", "conntrack", "the flow tables in `moorings exec NODE -- conntrack -L`"),
     Check("CAP_SYS_RESOURCE", partial(capability, "CAP_SYS_RESOURCE"), "OOM scores of containers below the node's own"),
-    Check("ip_vs", _virtual_server, "proxy backend ipvs"),
-    Check("ebpf", _socket_programs, "proxy backend ebpf", packages=partial(_package_if_missing, "clang", "clang")),
     Check("sctp", _sctp, "SCTP sockets in pods (Services and policies for SCTP work without)"),
     Check("dummy", partial(link, "dummy"), "dummy links inside pods and nodes"),
     Check("inotify", _inotify, "labs of more than four nodes"),
 )
+
+
+def backend_checks() -> list[Check]:
+    """Return a check of each thing that an installed backend may need, unless labs check it anyway."""
+    by_name: dict[str, list[DeclaredNeed]] = {}
+    for declared in all_needs():
+        by_name.setdefault(declared.need.name, []).append(declared)
+    of_labs = {check.name for check in (*NEEDED, *LAB_FEATURES)}
+    return [_need_check(users) for name, users in by_name.items() if name not in of_labs]
+
+
+OPTIONAL = (*LAB_FEATURES, *backend_checks())
 CHECKS = NEEDED + OPTIONAL
 
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import partial
 
 from moorings_core.config import load_text
-from moorings_core.config.parameters import uses
+from moorings_core.config.needs import all_needs, needs_of
 from moorings_core.config.validation import validate
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
@@ -17,21 +17,6 @@ from moorings_labs.host import doctor
 from moorings_labs.node import etcd_member
 
 from . import lab_needs, preflight
-
-BACKEND_CHECKS = {
-    "vxlan": ("vxlan",),
-    "wireguard": ("wireguard",),
-    "ipvs": ("ip_vs",),
-    "ebpf": ("ebpf",),
-    "image": ("loop",),
-    "btrfs": ("btrfs",),
-    "lvm": ("lvm", "loop"),
-    "nfs": ("nfs",),
-    "haproxy": ("haproxy",),
-    "aws": ("aws",),
-    "gce": ("gce",),
-    "libvirt": ("libvirt",),
-}
 
 
 def checks(text: str, source: str) -> list[doctor.Check]:
@@ -55,21 +40,7 @@ def _needed_names(config: ClusterConfig) -> Iterator[str]:
         yield "ceph"
     if lab_needs.has_shaped_links(config):
         yield "link shaping"
-    if config.server.backups.scheme == "s3":
-        yield "aws"
-    for use in uses(config):
-        yield from BACKEND_CHECKS.get(use.backend, ())
-        if use.port in ("network", "cloud") and use.parameters.get("bgp"):
-            yield "bird"
-        if use.port == "storage":
-            yield str(use.parameters.get("fsType") or ("ext4" if use.backend == "image" else ""))
-            yield str(use.parameters.get("poolFsType") or "")
-            if use.backend == "lvm" and str(use.parameters.get("thin")).lower() == "true":
-                yield "thin_check"
-            if str(use.parameters.get("luks" if use.backend == "aws" else "encrypted")).lower() == "true":
-                yield "cryptsetup"
-            if use.parameters.get("poolSize"):
-                yield "loop"
+    yield from (need.name for need in needs_of(config))
 
 
 def _refusal(text: str, source: str) -> str:
@@ -80,3 +51,15 @@ def _refusal(text: str, source: str) -> str:
     except MooringsError as error:
         return "; ".join(str(error).splitlines())
     return ""
+
+
+def _checks_by_backend() -> dict[str, tuple[str, ...]]:
+    names: dict[str, dict[str, None]] = {}
+    for _, backend, need in all_needs():
+        if need.when is None:
+            names.setdefault(backend, {})[need.name] = None
+    return {backend: tuple(checks) for backend, checks in names.items()}
+
+
+# For scripts of release 700cb9c1.
+BACKEND_CHECKS = _checks_by_backend()

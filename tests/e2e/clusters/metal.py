@@ -39,9 +39,9 @@ class Metal:
         document = {"metadata": {"name": name}, "kubelet": KUBELET, "machines": {"hosts": hosts, "ssh": ssh or {}}}
         self.write("/root/metal.yaml", yaml.safe_dump(document | sections))
 
-    def moorings(self, words, code=0):
+    def moorings(self, words, code=0, variables=""):
         """Run a verb with the file on the workstation, require its exit code, and return all that it prints."""
-        variables = f"PATH=/root/bin:$PATH MOORINGS_CHECK_IMAGE={DEMO} XDG_CACHE_HOME={cache_directory().parents[1]}"
+        variables += f" PATH=/root/bin:$PATH MOORINGS_CHECK_IMAGE={DEMO} XDG_CACHE_HOME={cache_directory().parents[1]}"
         done = self.on("client", f"cd /root; {variables} {self.programs}/moorings {words} -f metal.yaml", check=False)
         print(f"$ moorings {words}\n{done.stderr}{done.stdout}")
         assert code is None or done.returncode == code

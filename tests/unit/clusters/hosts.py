@@ -5,14 +5,24 @@ from ipaddress import ip_interface
 
 from moorings_core.operations.clusters.host_facts import HostFacts
 from moorings_core.operations.clusters.hosts import Host, Target
-from moorings_core.operations.clusters.packages import PROGRAMS
+from moorings_core.operations.clusters.packages import possible_needs
 
 CLEAN = HostFacts(
     architecture="x86_64",
     system="debian 12",
     glibc=36,
     pythons={"3.11": "/usr/bin/python3"},
-    programs=frozenset({*PROGRAMS, "apt-get", "systemd", "ensurepip-3.11", "zoneinfo", "certificates"}),
+    programs=frozenset(
+        {
+            *(program for need in possible_needs() for program in need.programs),
+            "ip",
+            "apt-get",
+            "systemd",
+            "ensurepip-3.11",
+            "zoneinfo",
+            "certificates",
+        }
+    ),
     free_bytes=10 << 30,
 )
 

@@ -102,3 +102,15 @@ def test_the_wheel_of_a_clone_has_its_sources_and_is_reproducible(tmp_path):
         names = archive.namelist()
     assert {"moorings_core/scheme/facts.json", "moorings_cni/__init__.py", "moorings_labs/topologies/demo.yaml"} <= set(names)
     assert not [name for name in names if name.endswith((".pth", ".pyc"))]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_listed", [True, False])
+def test_another_version_is_taken_only_if_the_index_lists_it(tmp_path, monkeypatch, is_listed):
+    for name, value in {"XDG_CACHE_HOME": tmp_path, "PIP_NO_INDEX": 1, "PIP_FIND_LINKS": tmp_path}.items():
+        monkeypatch.setenv(name, str(value))
+    if is_listed:
+        wheel(tmp_path, "rope")
+    with pytest.raises(BundleError) as error:
+        downloads.download("rope==2", DEBIAN)
+    assert isinstance(error.value, downloads.NoSuchVersion) == is_listed

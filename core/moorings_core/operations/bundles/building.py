@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress
 from importlib import metadata
 from pathlib import Path
@@ -10,28 +10,49 @@ from pathlib import Path
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
-from moorings_core.config.parameters import uses
+from moorings_core.config.backends import installed as installed_backends
+from moorings_core.config.needs import backends_of, needs_of
 from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.needs import Need
 
 from . import downloads, repacking
 from .bundle import Bundle
 from .platforms import Platform
 from .wheels import BundleError, Wheel
 
-SDK_EXTRAS = ("aws", "gce")
-"""Only servers call these clouds. libvirt's binding has no wheel: hosts get their distribution's package"""
-
 
 def extras_of(config: ClusterConfig) -> frozenset[str]:
-    """Return the extras of moorings that the servers of a cluster need."""
-    backends = {use.backend for use in uses(config)} | ({"aws"} if config.server.backups.scheme == "s3" else set())
-    return frozenset(backends.intersection(SDK_EXTRAS))
+    """Return the extras that the servers of a cluster need."""
+    return bundled_extras(needs_of(config))
 
 
-def build(platform: Platform, extras: Collection[str], directory: Path, additions: Sequence[Path] = ()) -> Bundle:
-    """Return a bundle. directory: for the wheel of moorings; additions: wheels of other backends. Raises BundleError, OSError."""
-    moorings = repacking.current_wheel(metadata.distribution("moorings"), directory)
-    roots = [moorings, *map(Wheel.read, additions)]
+def bundled_extras(needs: Iterable[Need]) -> frozenset[str]:
+    """Return the extras that hosts do not get from their distribution."""
+    return frozenset(need.extra for need in needs if need.extra and not need.packages)
+
+
+def packages_of(config: ClusterConfig) -> frozenset[str]:
+    """Return the installed packages beside moorings that have a cluster's backends."""
+    entries = (installed_backends(use.port).get(use.backend) for use in backends_of(config))
+    chosen = {(entry.group, entry.name, entry.value) for entry in entries if entry}
+    names = {
+        canonicalize_name(package.name)
+        for package in metadata.distributions()
+        if any((entry.group, entry.name, entry.value) in chosen for entry in package.entry_points)
+    }
+    return frozenset(name for name in names if name != "moorings")
+
+
+def build(
+    platform: Platform, extras: Collection[str], directory: Path, additions: Sequence[Path] = (), packages: Collection[str] = ()
+) -> Bundle:
+    """Return a bundle. Raises BundleError, OSError.
+
+    directory: for the wheels that it makes. additions: wheels of other backends. packages: installed ones, unless they are among those.
+    """
+    added = list(map(Wheel.read, additions))
+    names = ["moorings", *sorted(set(packages) - {wheel.name for wheel in added})]
+    roots = [*(repacking.current_wheel(metadata.distribution(name), directory) for name in names), *added]
     closure = _Closure(platform, roots)
     for root in roots:
         if not root.runs_on(platform):
@@ -39,7 +60,8 @@ def build(platform: Platform, extras: Collection[str], directory: Path, addition
         closure.add_dependencies(root, "")
     for_nodes = set(closure.wheels)
     for extra in sorted(extras):
-        closure.add_dependencies(moorings, extra)
+        for root in roots:
+            closure.add_dependencies(root, extra)
     return Bundle(tuple(closure.wheels.values()), frozenset(closure.wheels.keys() - for_nodes), frozenset(extras))
 
 
@@ -71,6 +93,6 @@ class _Closure:
         if installed is not None and requirement.specifier.contains(installed.version, prereleases=True):
             if self._platform.runs(repacking.tags_of(installed)) and (wheel := repacking.cached_wheel(installed)).runs_on(self._platform):
                 return wheel
-            with suppress(BundleError):  # this version may have no wheel for the hosts' Python
+            with suppress(downloads.NoSuchVersion):
                 return downloads.download(f"{requirement.name}=={installed.version}", self._platform)
         return downloads.download(f"{requirement.name}{requirement.specifier}", self._platform)

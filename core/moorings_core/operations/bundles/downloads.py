@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -20,6 +21,10 @@ sys.path.insert(0, [wheel for place in places if place for wheel in glob.glob(pl
 runpy.run_module("pip", run_name="__main__", alter_sys=True)
 """
 """Runs the pip that comes with Python, in an environment that has none. Source: Lib/ensurepip/__init__.py"""
+
+
+class NoSuchVersion(BundleError):
+    """The index has answered, and has only other versions for the platform."""
 
 
 def download(requirement: str, platform: Platform) -> Wheel:
@@ -43,4 +48,6 @@ def _run_pip(requirement: str, platform: Platform, directory: str) -> None:
     if process.returncode:
         reason = process.stderr.strip().rpartition("\n")[2]
         advice = "check this machine's access to the package index, or run `moorings cluster bundle` on another one and give --bundle"
-        raise BundleError(f"pip can't download {requirement} for {platform} ({reason}): {advice}")
+        has_others = re.search(r"\(from versions: \d", process.stderr)  # pip says "none" if it has not reached the index
+        failure = NoSuchVersion if has_others else BundleError
+        raise failure(f"pip can't download {requirement} for {platform} ({reason}): {advice}")

@@ -17,7 +17,7 @@ from moorings_core.values import names
 from .cluster_text import ETCD_CLIENT_PORT, ETCD_PEER_PORT
 from .host_facts import DNS_PORT
 from .hosts import Host
-from .packages import missing_packages
+from .packages import host_needs, missing_packages
 
 CLOCK_WARNING_SECONDS = 5
 CLOCK_ERROR_SECONDS = 300
@@ -42,6 +42,7 @@ def check_host(config: ClusterConfig, host: Host) -> Iterator[Finding]:
     if names.subdomain(host.name) or len(host.name) > MAX_NODE_NAME or host.name.partition(".")[0] == "localhost":
         yield Finding(f"its host name {host.name!r} is not a valid node name: give it a `name` in the file")
     yield from _clock(host)
+    yield from dict.fromkeys(_unmet_needs(config, host))
     yield from _ports(config, host)
     if host.is_node and "agent" not in host.facts.units:
         yield from _runtime(config, host)
@@ -76,6 +77,19 @@ def packages_for(config: ClusterConfig, host: Host) -> list[str]:
     """Return the packages that will be installed."""
     platform = host.facts.platform
     return missing_packages(config, host.target.roles, host.facts.programs, platform.python if platform else "")
+
+
+def _unmet_needs(config: ClusterConfig, host: Host) -> Iterator[Finding]:
+    """Yield what the backends need and no package brings. A backend may be meant for only some hosts, so these are warnings."""
+    facts = host.facts
+    for need in host_needs(config, host.target.roles):
+        fallback = need.fallback.programs if need.fallback else ()
+        if need.kernel_module in facts.missing_modules and not (fallback and set(fallback).issubset(facts.programs)):
+            advice = f"install {' and '.join(fallback) or 'a kernel that has it'}"
+            yield Finding(f"its kernel has no module {need.kernel_module}, which a backend needs: {advice}", is_error=False)
+        for program in need.programs:
+            if not need.packages and program not in facts.programs:
+                yield Finding(f"it has no {program}, which a backend needs and names no package for: install it", is_error=False)
 
 
 def _can_get_python(system: str) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import shlex
 import time
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
@@ -15,7 +16,7 @@ from moorings_core.operations.bundles.platforms import PYTHONS, Platform
 from moorings_core.store import active_store
 
 from .membership import CURRENT, FINISHED, RECORD, RELEASES, Membership
-from .packages import PROGRAMS
+from .packages import possible_needs
 from .ssh import Connection, ScriptFailed
 
 ETCD_DATA = "/var/lib/moorings-etcd"
@@ -36,14 +37,21 @@ for name in python3 {" ".join(f"python{version}" for version in reversed(PYTHONS
   path=$(command -v $name) && "$path" -ISc 'import sys; print("%d.%d" % sys.version_info[:2], sys.argv[1])' "$path"
 done
 section programs
-for name in {" ".join(PROGRAMS)} apt-get dockerd; do command -v $name >/dev/null && echo $name; done
+for name in $programs ip apt-get dockerd; do command -v $name >/dev/null && echo $name; done
+for name in $packages; do test "$(dpkg-query -Wf '${{db:Status-Status}}' $name)" = installed && echo package-$name; done
 for name in python3 {" ".join(f"python{version}" for version in PYTHONS)}; do
-  $name -Ic 'import importlib.util as u, sys
-for m in "ensurepip", "libvirt": u.find_spec(m) and print("%s-%d.%d" % (m, *sys.version_info[:2]))'
+  for module in ensurepip $python_modules; do
+    $name -Ic 'import importlib.util as u, sys
+u.find_spec(sys.argv[1]) and print("%s-%d.%d" % (sys.argv[1], *sys.version_info[:2]))' $module
+  done
 done
 test -d /usr/share/zoneinfo && echo zoneinfo
 test -n "$(ls /etc/ssl/certs)" && echo certificates
 test -d /run/systemd/system && echo systemd
+section missing-modules
+test -e "/lib/modules/$(uname -r)/modules.dep" && command -v modprobe >/dev/null && for name in $kernel_modules; do
+  test -d /sys/module/$name || modprobe --dry-run --quiet $name || echo $name
+done
 section addresses; ip -j address show up
 section routes; ip -j route
 section routes6; ip -6 -j route
@@ -114,6 +122,8 @@ class HostFacts:
     finished: Mapping[str, str] = field(default_factory=dict)
     restic: str = ""
     """The SHA-256 of its copy of machines.restic"""
+    missing_modules: frozenset[str] = frozenset()
+    """Of its kernel; none if that can't be told"""
 
     @property
     def platform(self) -> Platform | None:
@@ -125,7 +135,7 @@ class HostFacts:
 async def read_facts(connection: Connection) -> HostFacts:
     """Raises ScriptFailed, UnknownFormat."""
     before = time.time()
-    output = await connection.read(SCRIPT)
+    output = await connection.read(_wanted() + SCRIPT)
     try:
         return parse(output, before, time.time())
     except (ValueError, LookupError) as error:
@@ -149,6 +159,7 @@ def parse(output: str, before: float, after: float) -> HostFacts:
         glibc=int(text["glibc"].split(".")[1]) if text["glibc"] else 0,
         pythons=_pythons(lines["pythons"]),
         programs=frozenset(lines["programs"]),
+        missing_modules=frozenset(lines["missing-modules"]),
         clock_offset=max(clock - after, 0) + min(clock + 1 - before, 0),
         addresses=dict(_addresses(text["addresses"])),
         routes=_routes(text["routes"], text["routes6"]),
@@ -168,6 +179,18 @@ def parse(output: str, before: float, after: float) -> HostFacts:
         restic=text["restic"].partition(" ")[0],
         finished={role: digest for role, digest in finished.items() if role in units},  # `moorings uninstall` leaves these notes
     )
+
+
+def _wanted() -> str:
+    """Return the variables that tell the script what to look for."""
+    needs = possible_needs()
+    variables = {
+        "programs": {program for need in needs for program in need.programs},
+        "packages": {package for need in needs if not need.programs for package in need.packages},
+        "python_modules": {need.python_module for need in needs if need.packages},
+        "kernel_modules": {need.kernel_module for need in needs},
+    }
+    return "".join(f"{name}={shlex.quote(' '.join(sorted(words)))}\n" for name, words in variables.items())
 
 
 def _pythons(lines: list[str]) -> dict[str, str]:

@@ -2,61 +2,61 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+import shlex
+from collections.abc import Collection
 
-from moorings_core.config.parameters import Use, uses
+from moorings_core.config.needs import all_needs, needs_of
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.machines import NODE, SERVER
+from moorings_core.ports.needs import Need
 
 from .cluster_text import has_own_etcd
 
-PROGRAMS = {
-    "bird": "bird2",
-    "ceph": "ceph-common",
-    "ceph-fuse": "ceph-fuse",
-    "clang": "clang",
-    "conntrack": "conntrack",
-    "containerd": "containerd",
-    "cryptsetup": "cryptsetup-bin",
-    "etcd": "etcd-server",
-    "haproxy": "haproxy",
-    "ip": "iproute2",
-    "lvm": "lvm2",
-    "mkfs.btrfs": "btrfs-progs",
-    "mkfs.ext4": "e2fsprogs",
-    "mkfs.xfs": "xfsprogs",
-    "mount.nfs": "nfs-common",
-    "nft": "nftables",
-    "qemu-storage-daemon": "qemu-system-common qemu-block-extra",
-    "runc": "runc",
-    "tar": "tar",
-    "thin_check": "thin-provisioning-tools",
-    "wireguard-go": "wireguard-go",
-}
-"""Debian's and Ubuntu's package of each program"""
-SERVICES = {"bird2": "bird", "etcd-server": "etcd", "haproxy": "haproxy"}
-"""The services that these packages start. moorings runs the programs itself, on the same ports"""
+BASE = (
+    Need("tar", ["tar"], ["tar"], roles=(SERVER, NODE)),
+    Need("containerd", ["containerd"], ["containerd"]),
+    Need("runc", ["runc"], ["runc"]),
+    Need("nft", ["nft"], ["nftables"]),
+    Need("conntrack", ["conntrack"], ["conntrack"]),
+)
+"""What hosts need with any backends"""
+ETCD_MEMBER = Need("etcd", ["etcd"], ["etcd-server"], roles=(SERVER,), service="etcd")
 APT = "DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get -qq -o DPkg::Lock::Timeout=600"
 KEEP_CONFIGURATION = "-o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold"
 """dpkg would ask about a file that is there already, such as containerd's config.toml, and fail without an answer"""
 UPDATE_SECONDS = 300
 
 
+def possible_needs() -> list[Need]:
+    """Return all that a host may need with the backends that are installed here."""
+    return [*BASE, ETCD_MEMBER, *(declared.need for declared in all_needs())]
+
+
+def host_needs(config: ClusterConfig, roles: Collection[str]) -> list[Need]:
+    """Return what a host of a cluster needs."""
+    needs = [*BASE, *needs_of(config)]
+    if has_own_etcd(config):
+        needs.append(ETCD_MEMBER)
+    return [need for need in needs if any(role in roles for role in need.roles)]
+
+
 def missing_packages(config: ClusterConfig, roles: Collection[str], programs: Collection[str], python: str) -> list[str]:
     """Return what a host with these programs lacks. python: the version that it will use, "" if it has none."""
-    packages = {name: PROGRAMS[name] for name in _programs(config, roles) if name in PROGRAMS}
-    packages[f"ensurepip-{python}"] = f"python{python or 3}-venv"
-    packages["certificates"] = "ca-certificates"
+    system = {f"ensurepip-{python}": f"python{python or 3}-venv", "certificates": "ca-certificates"}
     if SERVER in roles:
-        packages["zoneinfo"] = "tzdata"
-    if uses_libvirt(config):
-        packages[f"libvirt-{python}"] = "python3-libvirt"
-    return sorted({package for name, package in packages.items() if name not in programs})
+        system["zoneinfo"] = "tzdata"
+    missing = {package for name, package in system.items() if name not in programs}
+    for need in host_needs(config, roles):
+        modules = [f"{need.python_module}-{python}"] if need.python_module else []
+        signs = [*need.programs, *modules] or [f"package-{package}" for package in need.packages]
+        if any(sign not in programs for sign in signs):
+            missing.update(need.packages)
+    return sorted(missing)
 
 
-def uses_libvirt(config: ClusterConfig) -> bool:
-    """Whether hosts need libvirt's binding, which has no wheel."""
-    return any(use.backend == "libvirt" for use in uses(config))
+def uses_system_modules(config: ClusterConfig) -> bool:
+    """Whether hosts get a Python module from their distribution."""
+    return any(need.python_module and need.packages for need in needs_of(config))
 
 
 def install_script(packages: Collection[str]) -> str:
@@ -65,41 +65,13 @@ def install_script(packages: Collection[str]) -> str:
     A new machine's own update may hold the lock of the package lists, for which apt-get does not wait. An update fails if any source
     does, such as the installation's DVD, so only the installation decides.
     """
-    masks = "".join(f"systemctl mask --quiet {SERVICES[package]}.service\n" for package in packages if package in SERVICES)
+    services = {need.service for need in possible_needs() if need.service and any(package in packages for package in need.packages)}
+    masks = "".join(f"systemctl mask --quiet {shlex.quote(service)}.service\n" for service in sorted(services))
     return f"""\
 {masks}deadline=$(($(date +%s) + {UPDATE_SECONDS}))
 until output=$({APT} update 2>&1); do
   case $output in *"Could not get lock"*) test "$(date +%s)" -lt $deadline && sleep 1 && continue; esac
   echo "$output" >&2; break
 done
-{APT} {KEEP_CONFIGURATION} install --yes --no-remove --no-install-recommends {" ".join(packages)} >&2
+{APT} {KEEP_CONFIGURATION} install --yes --no-remove --no-install-recommends {shlex.join(packages)} >&2
 """
-
-
-def _programs(config: ClusterConfig, roles: Collection[str]) -> Iterator[str]:
-    yield "tar"
-    if SERVER in roles and has_own_etcd(config):
-        yield "etcd"
-    if any(entry.backend == "ceph" for entry in config.storage):
-        yield "ceph"
-    if NODE not in roles:
-        return
-    yield from ("containerd", "runc", "nft", "conntrack")
-    for use in uses(config):
-        yield {"ebpf": "clang", "haproxy": "haproxy", "btrfs": "mkfs.btrfs", "lvm": "lvm", "nfs": "mount.nfs"}.get(use.backend, "")
-        if use.port in ("network", "cloud") and use.parameters.get("bgp"):
-            yield "bird"
-        if use.backend == "wireguard" and use.parameters.get("implementation") == "userspace":
-            yield "wireguard-go"  # otherwise not needed: Debian's and Ubuntu's kernels have the module
-        if use.port == "storage" and use.parameters.get("client") == "userspace":
-            yield from {"ceph": ("qemu-storage-daemon",), "cephfs": ("ceph", "ceph-fuse")}.get(use.backend, ())
-        if use.port == "storage":
-            yield from _storage_programs(use)
-
-
-def _storage_programs(use: Use) -> Iterator[str]:
-    """For `aws`, `encrypted` is EBS's own encryption."""
-    switches = {"luks" if use.backend == "aws" else "encrypted": "cryptsetup"} | ({"thin": "thin_check"} if use.backend == "lvm" else {})
-    for parameters in (use.parameters, use.parameters.get("class") or {}):
-        yield from (f"mkfs.{parameters.get(name) or 'ext4'}" for name in ("fsType", "poolFsType"))
-        yield from (program for name, program in switches.items() if str(parameters.get(name)).lower() == "true")

@@ -17,7 +17,7 @@ from moorings_core.terminal.progress import step
 from .errors import Refused
 from .hosts import Host, program
 from .membership import COMMAND, CURRENT, RELEASES
-from .packages import uses_libvirt
+from .packages import uses_system_modules
 
 PIP_OPTIONS = "--no-index --require-hashes --no-deps --ignore-installed --no-compile --no-cache-dir --disable-pip-version-check --quiet"
 """--no-deps: the bundle lists every wheel. --no-compile: Python compiles the few modules that are used when it first imports them"""
@@ -35,6 +35,8 @@ class Bundles:
         for file, bundle in zip(files, self._given, strict=True):
             if missing := building.extras_of(config) - bundle.extras:
                 raise Refused(f"{file} lacks the SDK for {', '.join(sorted(missing))}: build it with `moorings cluster bundle -f FILE`")
+            if missing := building.packages_of(config) - {wheel.name for wheel in bundle.wheels}:
+                raise Refused(f"{file} lacks the package {', '.join(sorted(missing))}: build it with `moorings cluster bundle -f FILE`")
 
     def of(self, host: Host) -> Bundle:
         """Return the bundle for a host. The first call for a platform may block for minutes. Raises BundleError, Refused."""
@@ -58,7 +60,9 @@ class Bundles:
     def _choose(self, platform: Platform, host: Host) -> Bundle:
         if not self._given:
             with step(f"building the bundle for {platform}"):
-                return building.build(platform, building.extras_of(self._config), self._new_directory())
+                return building.build(
+                    platform, building.extras_of(self._config), self._new_directory(), packages=building.packages_of(self._config)
+                )
         for bundle in self._given:
             if bundle.runs_on(platform):
                 return bundle
@@ -77,7 +81,7 @@ test ! -e $release/complete || exit 0
 rm -rf {RELEASES}/.upload $release
 mkdir -p {RELEASES}/.upload && cd {RELEASES}/.upload
 tar -x -m -f -
-{python} -I -m venv --without-pip {"--system-site-packages " if uses_libvirt(self._config) else ""}$release
+{python} -I -m venv --without-pip {"--system-site-packages " if uses_system_modules(self._config) else ""}$release
 PIP_CONFIG_FILE=/dev/null $release/bin/python -I -c {shlex.quote(RUN_PIP)} install {PIP_OPTIONS} --find-links . -r {REQUIREMENTS} >&2
 cd / && rm -rf {RELEASES}/.upload
 {program(release)} --version
