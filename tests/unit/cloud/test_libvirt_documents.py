@@ -104,7 +104,7 @@ def test_hypervisors_are_called_as_their_hosts_or_as_the_user_says():
     ("parameters", "wrong"),
     [
         ("hypervisors: host-1", "expected a list of URIs"),
-        ("machines: {imag: a}", "'imag' is unknown"),
+        ("machines: {imag: a}", "did you mean 'image'"),
         ("machines: {memory: 4}", "memory: expected at least 256Mi"),
         ("pools: [nonsense]", "pools"),
         ("pool: {}", "expected a text"),
