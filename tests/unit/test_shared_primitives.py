@@ -15,14 +15,8 @@ EXCEPTIONS = {
     "labs/moorings_labs/node/guest/service_manager.py": "runs without the package",
     "testing/moorings_testing/contracts/store_durability.py": "a stream",
 }
-NOT_CONVERTED = {
-    "core/moorings_core/config/named_paths.py",
-    "core/moorings_core/operations/bundles/downloads.py",
-    "core/moorings_core/operations/install/systemd_units.py",
-    "labs/moorings_labs/host/doctor.py",
-}
 
 
 def test_only_the_listed_files_run_programs_themselves():
     files = {str(file.relative_to(ROOT)) for file in ROOT.glob("*/moorings_*/**/*.py") if DIRECT_CALL.search(file.read_text())}
-    assert files == {"core/moorings_core/programs.py", *EXCEPTIONS, *NOT_CONVERTED}
+    assert files == {"core/moorings_core/programs.py", *EXCEPTIONS}

@@ -6,11 +6,12 @@ They are mounted on first use, because swaps and `apply` name new ones while the
 from __future__ import annotations
 
 import os
-import subprocess
 import sys
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
+
+from moorings_core import programs
 
 MOUNTER = "MOORINGS_MACHINE_MOUNTER"
 """The variable with the Python module that mounts a path"""
@@ -29,7 +30,7 @@ def share(path: Path, *, create: bool = False) -> None:
     """Make a path the machine's. Blocks. Raises OSError."""
     if (module := os.environ.get(MOUNTER)) and (create or path.is_dir() or path.is_socket()):
         command = [sys.executable, "-m", module, str(path), *(["--create"] if create else [])]
-        result = subprocess.run(command, capture_output=True, text=True, check=False)
+        result = programs.run(command, timeout=programs.GENEROUS_SECONDS, check=False)
         if result.returncode != 0:
             raise OSError(f"{path} can't be mounted from the lab's machine: {result.stderr.strip()}")
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 import os
 import shutil
 import socket
-import subprocess
 import tempfile
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -262,8 +261,8 @@ def _inotify() -> str:
 def _loadable(module: str) -> bool:
     try:
         command = ["modprobe", "--dry-run", "--quiet", module]
-        return subprocess.run(command, capture_output=True, check=False, timeout=PROBE_SECONDS).returncode == 0
-    except (OSError, subprocess.TimeoutExpired):
+        return programs.run(command, check=False, timeout=PROBE_SECONDS).returncode == 0
+    except OSError:
         return False
 
 
@@ -272,10 +271,10 @@ def _try(command: list[str], problem: str) -> str:
     if inner and (missing := program(inner, PACKAGES[inner])):
         return missing
     try:
-        done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=PROBE_SECONDS)
+        done = programs.run(command, check=False, timeout=PROBE_SECONDS)
     except FileNotFoundError:
         return f"{command[0]} is not installed"
-    except subprocess.TimeoutExpired:
+    except programs.ProgramTimeout:
         return f"{' '.join(command)} does not end"
     if done.returncode and inner and os.geteuid():
         return "only root can check this: try sudo"

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import hashlib
 import re
-import subprocess
 import sys
 import tempfile
 from importlib.util import find_spec
 from pathlib import Path
+
+from moorings_core import programs
 
 from .platforms import Platform
 from .wheels import BundleError, Wheel, cache_directory
@@ -44,7 +45,7 @@ def _run_pip(requirement: str, platform: Platform, directory: str) -> None:
     target = ["--implementation=cp", f"--python-version={platform.python}", *(f"--platform={name}" for name in platform.names())]
     options = ["--no-deps", "--only-binary=:all:", "--disable-pip-version-check", "--no-input", "--quiet", "--dest", directory]
     command = [sys.executable, *pip, "download", *options, *target, "--", requirement]
-    process = subprocess.run(command, capture_output=True, text=True, check=False, timeout=TIMEOUT_SECONDS)
+    process = programs.run(command, check=False, timeout=TIMEOUT_SECONDS)
     if process.returncode:
         reason = process.stderr.strip().rpartition("\n")[2]
         advice = "check this machine's access to the package index, or run `moorings cluster bundle` on another one and give --bundle"

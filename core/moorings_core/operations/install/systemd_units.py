@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import re
-import subprocess
 from collections.abc import Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import NamedTuple
 
-from moorings_core import atomic_files
+from moorings_core import atomic_files, programs
 from moorings_core.config import installation
 from moorings_core.ports.errors import MooringsError
 
@@ -108,6 +107,6 @@ def install(role: str, command: Sequence[str]) -> Restart:
 
 def systemctl(*words: str) -> None:
     """Run systemctl. Raises SystemdError, OSError."""
-    done = subprocess.run(["systemctl", *words], capture_output=True, text=True, check=False, timeout=SYSTEMCTL_SECONDS)
+    done = programs.run(["systemctl", *words], check=False, timeout=SYSTEMCTL_SECONDS)
     if done.returncode:
         raise SystemdError(f"systemctl {' '.join(words)} failed: {done.stderr.strip()}")
