@@ -113,6 +113,7 @@ def test_apply_removes_a_host_only_if_nothing_is_lost_or_it_is_forced(hosts):
     describe(hosts, SERVER)
     assert "default/alone" in hosts.moorings("apply", code=1)
     assert not hosts.items("nodes")["worker"]["spec"].get("unschedulable")
+    hosts.on("host-1", "systemctl stop moorings-server")  # only the server knows that the file has lost a host
     assert "you lose: the node worker" in hosts.moorings("apply --force")
     assert list(hosts.items("nodes")) == ["host-1"] and hosts.leftovers("host-2") == ""
 

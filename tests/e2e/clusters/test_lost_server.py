@@ -19,7 +19,7 @@ def test_apply_replaces_the_first_server_and_then_another_one_may_fail():
         hosts.kubectl("create configmap kept")
         hosts.on("host-1", "/usr/local/bin/moorings uninstall --yes --delete-data; rm -r /opt/moorings /usr/local/bin/moorings")
 
-        assert "replace the member of etcd on host-1" in hosts.moorings("apply")
+        assert "host-1  replace its member of etcd" in hosts.moorings("apply")
         assert "kept" in hosts.items("configmaps")
         assert "has all its machines" in hosts.moorings("cluster create")
         hosts.lab.moorings("node", "poweroff", f"{hosts.lab.name}/host-3")

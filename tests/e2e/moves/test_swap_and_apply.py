@@ -90,7 +90,7 @@ def test_apply_adds_and_removes_nodes_and_swaps_with_only_a_kubeconfig(make_lab,
     file.write_text(nodes % "two")
     lab.kubectl("run", "bare", "--image=moorings.dev/busybox:1", "--", "sleep", "3600")
     lab.wait_ready("bare")
-    assert f"`moorings node remove {lab.name}/one --force`" in lab.moorings("apply", "-f", str(file), "--force", check=False).stderr
+    assert "--allow-unowned-pods accepts that" in lab.moorings("apply", "-f", str(file), "--force", check=False).stderr
     lab.kubectl("delete", "pod", "bare", "--now")
     assert " create" in lab.moorings("apply", "-f", str(file)).stdout
     assert [each["metadata"]["name"] for each in lab.get("nodes")["items"]] == ["two"]
