@@ -13,11 +13,12 @@ from dataclasses import replace
 from moorings_core.client import drain
 from moorings_core.client.http import HttpClient
 from moorings_core.component_helpers.node_removal import Placement
+from moorings_core.config import published_ports
 from moorings_core.config.topology_checks import placement_problem
 from moorings_core.operations.nodes import node_removal
 from moorings_core.operations.nodes.node_names import check_node, next_name
 from moorings_core.ports.cluster import LabNode
-from moorings_core.ports.losses import Loss, LossKind, Waiver
+from moorings_core.ports.losses import Loss, LossKind, ObjectName, Waiver
 from moorings_core.terminal.plan_review import Review
 from moorings_core.terminal.plans import Method, Plan, PlanStep
 from moorings_core.terminal.progress import say, step
@@ -84,8 +85,10 @@ def plan_removal(lab: Lab, node: str, placement: Placement, staying: Sequence[La
         own.append(Loss(LossKind.NODE, f"the last node that pods of lab {lab.state.name} can run on", waiver=Waiver.ALLOW_STRANDING))
     if plan.ceph_daemons:
         own.append(Loss(LossKind.DATA, f"the Ceph of lab {lab.state.name}, with the data of its volumes", waiver=Waiver.ALLOW_DATA_LOSS))
+    if ports := [ObjectName("Port", "", published_ports.written(port)) for port in plan.node.ports]:
+        own.append(Loss(LossKind.ADDRESS, "the published ports", ports))
     planned = node_removal.removal_step(node, [*own, *placement.losses([node], leaving)], waivers, f"its disk {plan.root}")
-    return replace(planned, error=LabError) if own else planned
+    return replace(planned, error=LabError) if any(loss.waiver for loss in own) else planned
 
 
 async def remove(

@@ -63,7 +63,7 @@ def test_nodes_come_and_go_under_a_published_port_and_a_budget(make_lab, tmp_pat
     assert "unschedulable" not in lab.get("node", "node-1")["spec"], "it takes pods again"
 
     lab.delete("pdb", "web")
-    lab.moorings("node", "remove", "node-1")
+    assert f"{port}:30080" in lab.moorings("node", "remove", "node-1").stdout
     assert lab.kubectl("get", "nodes", "-o", "name").stdout == "node/node-2\n"
     lab.kubectl("rollout", "status", "deployment/web", "--timeout=60s")
     last = lab.moorings("node", "remove", "node-2", check=False)

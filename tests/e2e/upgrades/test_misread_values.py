@@ -40,6 +40,8 @@ def test_the_lab_runs_on_until_apply_corrects_it(tmp_path):
         assert all(path in report for path in ("resources[0]", "vni", "pools[0].name", "pools[0].autoAssign")), report
         lab.moorings("swap", "network", "routed", timeout=200)
         assert stored(lab) == (64, 1.1)
+        (swap,) = json.loads(lab.kubectl("get", "backendswaps", "-o", "json").stdout)["items"]
+        assert swap["status"]["losses"] == [], "the earlier release's definition would prune this field"
 
         file = tmp_path / "corrected.yaml"
         file.write_text(LAB.replace("Secrets", "secrets").replace("0100", "100").replace('"false"', "false"))
