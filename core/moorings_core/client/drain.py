@@ -20,6 +20,7 @@ from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Key, Object, key_of, name_of, uid_of
 
 from .health import HealthCheck, Unhealthy
+from .last_replicas import WAITS, LastReplicas
 from .paging import all_of
 from .resources import NODES, PERSISTENT_VOLUMES, PODS
 
@@ -78,16 +79,20 @@ async def drain(
     if not running:
         return lines
     doomed = {Key(name.namespace, name.name) for loss in losses if loss.waiver for name in loss.objects if name.kind == "Pod"}
+    pods = placement.pods_on([node])
+    is_checked = Waiver.SKIP_HEALTH_CHECK not in waivers
+    spares_replicas = is_checked and Waiver.IGNORE_BUDGETS not in waivers
+    last = LastReplicas(client, (pod for pod in pods if key_of(pod) not in doomed), node_returns=False) if spares_replicas else None
     health = HealthCheck(client, timeout, waivers, report or (lambda line: None))
     try:
         await health.record(without_pods=doomed)
-        kept = await evict(client, placement.pods_on([node]), timeout, report)
+        kept = await evict(client, pods, timeout, report, last)
         if kept and Waiver.IGNORE_BUDGETS not in waivers:
             reasons = "; ".join(f"{name}: {reason}" for name, reason in kept.items())
             advice = f"{Waiver.IGNORE_BUDGETS.flag} removes it anyway"
             raise DrainRefused(f"{node} was not removed, because it still has pods after {timeout:g}s: {reasons}. {advice}")
-        if Waiver.SKIP_HEALTH_CHECK not in waivers:  # otherwise nothing waits for their replacements
-            await _delete(client, [pod for pod in placement.pods_on([node]) if pod_name(pod) in kept])
+        if is_checked:  # otherwise nothing waits for their replacements
+            await _delete(client, [pod for pod in pods if pod_name(pod) in kept])
         await health.confirm("its drain", without_nodes=[node])
     except BaseException as error:
         if cordoned:
@@ -111,7 +116,9 @@ async def _delete(client: Client, pods: Sequence[Object]) -> None:
             await client.delete(PODS, name_of(pod), key_of(pod).namespace, uid=uid_of(pod))
 
 
-async def evict(client: Client, pods: Sequence[Object], timeout: float, report: Callable[[str], None] | None = None) -> dict[str, str]:
+async def evict(
+    client: Client, pods: Sequence[Object], timeout: float, report: Callable[[str], None] | None = None, last: LastReplicas | None = None
+) -> dict[str, str]:
     """Evict pods until they are gone or time is up; return those that are left and why. report: is told why a pod has to wait."""
     left = {pod_name(pod): pod for pod in pods}
     reasons = dict.fromkeys(left, "it has not terminated yet")
@@ -119,7 +126,11 @@ async def evict(client: Client, pods: Sequence[Object], timeout: float, report: 
     try:
         async with asyncio.timeout(timeout):
             while left:
+                waiting = await last.waiting() if last else ()
                 for name, pod in tuple(left.items()):
+                    if uid_of(pod) in waiting and not await _is_gone(client, pod):
+                        reasons[name] = WAITS
+                        continue
                     if name not in evicted and (reason := await _refused(client, pod)):
                         if report and reasons[name] != reason:
                             report(f"  {name} stays for now: {reason}")

@@ -80,3 +80,14 @@ def test_a_node_stays_if_its_pods_do_not_start_elsewhere(own):
     assert result.returncode == 1
     assert f"{node} was not removed" in result.stderr and "Deployment default/app has 0 of 1 pods Ready" in result.stderr
     assert not own.get("node", node)["spec"].get("unschedulable")
+
+    own.apply(yaml.safe_dump(config_map("settings")))
+    other = own.get("pods")["items"][0]["spec"]["nodeName"]
+    own.kubectl("cordon", node)
+    own.kubectl("scale", "deployment/app", "--replicas=2")
+    own.kubectl("rollout", "status", "deployment/app", "--timeout=120s")
+    own.kubectl("uncordon", node)
+    own.delete("configmap", "settings")
+    for reason in ("it is the last Ready replica", "you would lose the last Ready replicas"):
+        assert reason in own.moorings("node", "remove", other, "--wait", "15", check=False).stderr
+        assert own.get("deployment", "app")["status"]["readyReplicas"] == 1
