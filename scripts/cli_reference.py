@@ -26,6 +26,7 @@ This page lists every `moorings` command with its options and defaults. `-h` or 
     moorings swap network --help
 
 `moorings --version` prints the version. Commands write data to standard output, and messages to standard error.
+[Conventions](commands.md) explains how they choose their cluster.
 Unless a command says otherwise, its exit code is one of these:
 
 | exit code | meaning |

@@ -2,11 +2,30 @@
 
 from __future__ import annotations
 
+import json
+from dataclasses import replace
 from pathlib import Path
 
 import click
 
-from moorings_core.cli.options import DRY_RUN, FROM_CLUSTER, STATUS_ADDRESS, WAIT, refuse_with_from_cluster
+from moorings_core.cli.cluster_options import (
+    LAB_ARGUMENT,
+    ChosenCluster,
+    Default,
+    choosing_cluster,
+)
+from moorings_core.cli.options import (
+    FROM_CLUSTER,
+    STATUS_ADDRESS,
+    TABLE_OUTPUT,
+    TEXT_OUTPUT,
+    WAIT,
+    refuse_with_from_cluster,
+    with_dry_run,
+)
+from moorings_core.terminal.output import printable
+from moorings_core.terminal.plan_review import announce_host
+from moorings_core.terminal.plans import Method, PlanStep
 
 KUBECONFIG = click.option(
     "--kubeconfig",
@@ -19,6 +38,7 @@ KUBECONFIG = click.option(
 
 
 PATH = click.Path(path_type=Path)
+FLOWS_KUBECONFIG = click.option("--kubeconfig", type=PATH, help="the cluster's kubeconfig; default: $KUBECONFIG or ~/.kube/config")
 RUNTIME_SOCKET = Path("/run/containerd/containerd.sock")
 
 
@@ -46,7 +66,7 @@ def cni() -> None:
 @click.option("--cloud-metadata", is_flag=True, help="with --kubeconfig: let pods reach the cloud's metadata service")
 @click.option("--log-level", default="INFO", show_default=True, help="the lowest level to log, such as DEBUG or INFO")
 @click.option("--cleanup", is_flag=True, help="remove the plugin, its tunnel, routes and rules from this machine, and exit")
-@click.option("--dry-run", is_flag=True, help="with --cleanup: only print what would be removed")
+@with_dry_run
 @FROM_CLUSTER
 @click.option(
     "--runtime-socket",
@@ -77,6 +97,7 @@ def serve(
     log_level: str,
     cleanup: bool = False,
     dry_run: bool = False,
+    output: str = "text",
     from_cluster: bool = False,
     runtime_socket: Path = RUNTIME_SOCKET,
     status_address: str = "",
@@ -88,7 +109,6 @@ def serve(
     """
     import asyncio
     import socket
-    from dataclasses import replace
 
     from moorings_core.kernel import open_file_limit
     from moorings_core.log import setup_logging
@@ -99,8 +119,13 @@ def serve(
     from .cleanup import run as clean_up
 
     if cleanup:
-        for step in clean_up(standalone.Options(bin_dir, conf_dir, root, run_directory), dry_run=dry_run):
-            click.echo(f"would {step}" if dry_run else step)
+        preview = announce_host(dry_run=dry_run, output=output)
+        removals = clean_up(standalone.Options(bin_dir, conf_dir, root, run_directory), dry_run=dry_run)
+        if dry_run:
+            preview.show(*(PlanStep("network", removal, Method.DELETE) for removal in removals))
+        else:
+            for removal in removals:
+                click.echo(removal)
         return
     if dry_run:
         raise click.UsageError("--dry-run needs --cleanup")
@@ -142,6 +167,11 @@ def ranges(cidrs: tuple[str, ...]) -> tuple[str, ...]:
     return tuple(map(str, found))
 
 
+def _lab_first(cluster: ChosenCluster) -> ChosenCluster:
+    """In `policy trace` and `wireguard rotate-key` as released, --name overrides --kubeconfig."""
+    return cluster if cluster.lab is None else replace(cluster, kubeconfig_file=None)
+
+
 @click.group()
 def policy() -> None:
     """Show how NetworkPolicies and ClusterNetworkPolicies affect a connection."""
@@ -160,10 +190,11 @@ def policy() -> None:
     help="the protocol of the connection",
 )
 @click.option("--domain-name", metavar="NAME", default="", help="assume that SOURCE has resolved NAME to TARGET")
-@KUBECONFIG
-@click.option("--name", metavar="LAB", help="use this lab instead of the kubeconfig")
+@LAB_ARGUMENT
+@choosing_cluster(Default.USER_KUBECONFIG, KUBECONFIG)
+@TEXT_OUTPUT
 def trace(
-    source: str, target: str, port: str, namespace: str, protocol: str, kubeconfig: Path, name: str | None = None, domain_name: str = ""
+    source: str, target: str, port: str, namespace: str, protocol: str, cluster: ChosenCluster, output: str, domain_name: str = ""
 ) -> None:
     """Show which policies allow or deny a connection from SOURCE to PORT of TARGET, and the packet counters of their nodes.
 
@@ -174,14 +205,14 @@ def trace(
     """
     import asyncio
 
-    from moorings_core.config.kubeconfig_choice import kubeconfig_of
-
     from .network_policy.trace import run
 
-    if name is not None:
-        kubeconfig = kubeconfig_of(name, None)
-    lines, allowed = asyncio.run(run(kubeconfig.expanduser(), source, target, port, namespace, protocol.upper(), domain_name))
-    click.echo("\n".join(lines))
+    kubeconfig = _lab_first(cluster).kubeconfig()
+    lines, allowed = asyncio.run(run(kubeconfig, source, target, port, namespace, protocol.upper(), domain_name))
+    if output == "json":
+        click.echo(json.dumps({"allowed": allowed, "explanation": lines}, indent=2))
+    else:
+        click.echo("\n".join(map(printable, lines)))
     raise SystemExit(0 if allowed else 1)
 
 
@@ -192,31 +223,27 @@ def wireguard() -> None:
 
 @wireguard.command("rotate-key")
 @click.argument("nodes", nargs=-1)
-@KUBECONFIG
-@click.option("--name", metavar="LAB", help="use this lab instead of the kubeconfig")
+@choosing_cluster(Default.USER_KUBECONFIG, KUBECONFIG)
 @WAIT
-@DRY_RUN
-def rotate_key(nodes: tuple[str, ...], kubeconfig: Path, name: str | None, wait: float, dry_run: bool) -> None:
+@with_dry_run
+def rotate_key(nodes: tuple[str, ...], cluster: ChosenCluster, wait: float, dry_run: bool, output: str) -> None:
     """Rotate the WireGuard keys of NODES, or of all nodes, one node at a time. Open connections keep working.
 
     Example: moorings wireguard rotate-key node-1
     """
-    import asyncio
 
     from moorings_core.client.http import HttpClient
-    from moorings_core.config.kubeconfig_choice import kubeconfig_of
 
     from .transports.wireguard.rotation import rotate
 
-    async def run() -> None:
-        client = HttpClient.from_kubeconfig(kubeconfig.expanduser() if name is None else kubeconfig_of(name, None))
-        try:
-            async for line in rotate(client, nodes, wait=wait, dry_run=dry_run):
-                click.echo(line)
-        finally:
-            await client.close()
+    cluster = _lab_first(cluster)
+    preview = cluster.announce(dry_run=dry_run, output=output)
 
-    asyncio.run(run())
+    async def run(client: HttpClient) -> None:
+        async for line in rotate(client, nodes, wait=wait, dry_run=dry_run, preview=preview):
+            click.echo(line)
+
+    cluster.run(run)
 
 
 @click.command()
@@ -233,31 +260,24 @@ def rotate_key(nodes: tuple[str, ...], kubeconfig: Path, name: str | None, wait:
 @click.option("--port", type=click.IntRange(1, 65535), help="only this destination port, after a Service has translated it")
 @click.option("--protocol", type=click.Choice(["TCP", "UDP", "SCTP", "ICMP", "ICMPv6"], case_sensitive=False), help="only this protocol")
 @click.option("--node", default="", help="only flows that this node sees")
-@click.option(
-    "-o",
-    "--output",
-    type=click.Choice(["table", "json"]),
-    default="table",
-    show_default=True,
-    help="the output format; json prints one object per line",
-)
+@TABLE_OUTPUT
 @click.option("--count", type=click.IntRange(1), help="stop after this many flows")
 @click.option("--for", "duration", default="", metavar="DURATION", help="stop after this time, such as 30s or 5m")
-@click.option("--kubeconfig", type=click.Path(path_type=Path), help="the cluster's kubeconfig; default: $KUBECONFIG or ~/.kube/config")
-@click.option("--name", metavar="LAB", help="use this lab instead of the kubeconfig")
+@LAB_ARGUMENT
+@choosing_cluster(Default.USER_KUBECONFIG, FLOWS_KUBECONFIG)
 def flows(
     verdicts: tuple[str, ...],
     port: int | None,
     output: str,
     count: int | None,
     duration: str,
-    kubeconfig: Path | None,
-    name: str | None,
+    cluster: ChosenCluster,
     **filters: str | None,
 ) -> None:
     """Stream the new connections and dropped packets of pods, with the policy that allowed or dropped each.
 
     The verdict "audit" marks a connection that a policy in audit mode would drop. The exit code is 1 if a node's flows were missing.
+    `-o json` prints one object per line.
 
     Example: moorings flows -n shop --verdict dropped
     """
@@ -266,14 +286,13 @@ def flows(
 
     from moorings_core.client.flows.selection import Selection
     from moorings_core.client.http import HttpClient
-    from moorings_core.config.kubeconfig_choice import kubeconfig_of
     from moorings_core.ports.errors import BadRequest
     from moorings_core.terminal.signals import ended_by_signals
-    from moorings_core.values.durations import seconds_of
+    from moorings_core.values.durations import flag_seconds
 
     from .flows.printer import Printer
 
-    seconds = seconds_of(duration) if duration else 0
+    seconds = flag_seconds(duration) if duration else 0
     if duration and (seconds or 0) <= 0:
         raise click.UsageError(f"--for: expected a duration such as 30s or 5m, got {duration!r}")
     query = {field: value or "" for field, value in filters.items()} | {"verdict": ",".join(verdicts), "port": str(port or "")}
@@ -282,7 +301,7 @@ def flows(
     except BadRequest as error:
         raise click.UsageError(f"--{error}") from None
     printer = Printer(as_json=output == "json", count=count or 0, seconds=seconds or 0)
-    client = HttpClient.from_kubeconfig(kubeconfig_of(name, kubeconfig).expanduser())
+    client = HttpClient.from_kubeconfig(cluster.kubeconfig())
     with ended_by_signals(), suppress(KeyboardInterrupt):
         asyncio.run(printer.run(client, selection))
     raise SystemExit(0 if printer.is_complete else 1)

@@ -2,9 +2,15 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import click
+
+from moorings_core.cli.cluster_options import (
+    LAB_ARGUMENT,
+    ChosenCluster,
+    Default,
+    choosing_cluster,
+)
+from moorings_core.cli.options import TEXT_OUTPUT
 
 
 @click.group()
@@ -16,14 +22,10 @@ def gateway() -> None:
 @click.argument("url")
 @click.option("-X", "--request", "method", default="GET", show_default=True, help="the HTTP method")
 @click.option("-H", "--header", "headers", multiple=True, metavar="'NAME: VALUE'", help="an HTTP header of the request; may be repeated")
-@click.option("--name", envvar="MOORINGS_LAB_NAME", metavar="LAB", help="use this lab instead of the kubeconfig")
-@click.option(
-    "--kubeconfig",
-    type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="the cluster's kubeconfig; default: $KUBECONFIG or ~/.kube/config",
-)
-@click.option("-o", "--output", type=click.Choice(["text", "json"]), default="text", show_default=True, help="the output format")
-def trace(url: str, method: str, headers: tuple[str, ...], name: str | None, kubeconfig: Path | None, output: str) -> None:
+@LAB_ARGUMENT
+@choosing_cluster(Default.USER_KUBECONFIG)
+@TEXT_OUTPUT
+def trace(url: str, method: str, headers: tuple[str, ...], cluster: ChosenCluster, output: str) -> None:
     """Show the listener, route, rule and endpoints that a request would use, or why it would fail. No request is sent.
 
     The exit code is 1 if the request reaches neither an endpoint nor a redirect, or if no node listens on its port.
@@ -32,8 +34,6 @@ def trace(url: str, method: str, headers: tuple[str, ...], name: str | None, kub
     """
     import asyncio
     import json
-
-    from moorings_core.config.kubeconfig_choice import kubeconfig_of
 
     from . import cluster_state
     from .trace import Request, traces
@@ -44,7 +44,7 @@ def trace(url: str, method: str, headers: tuple[str, ...], name: str | None, kub
         request = Request.parse(url, method, {each.partition(":")[0].strip(): each.partition(":")[2].strip() for each in headers})
     except ValueError as error:
         raise click.UsageError(f"{url}: {error}") from error
-    table, endpoints, served_ports = asyncio.run(cluster_state.read(kubeconfig_of(name, kubeconfig)))
+    table, endpoints, served_ports = asyncio.run(cluster_state.read(cluster.kubeconfig()))
     found = traces(table, endpoints, request, served_ports)
     if output == "json":
         listed = [{"frontend": each.frontend, "served": each.served, "steps": [step._asdict() for step in each.steps]} for each in found]

@@ -7,7 +7,9 @@ from pathlib import Path
 
 import click
 
-from moorings_core.cli.options import FROM_CLUSTER, STATUS_ADDRESS, refuse_with_from_cluster
+from moorings_core.cli.options import FROM_CLUSTER, STATUS_ADDRESS, refuse_with_from_cluster, with_dry_run
+from moorings_core.terminal.plan_review import announce_host
+from moorings_core.terminal.plans import Method, PlanStep
 
 PATH = click.Path(exists=True, dir_okay=False, path_type=Path)
 ROOT = Path("/var/lib/moorings/proxy")
@@ -26,7 +28,7 @@ ROOT = Path("/var/lib/moorings/proxy")
 @click.option("--cgroup", default="", help="parent cgroup of the node's pods (backend ebpf)  [default: the root]")
 @click.option("--cleanup", is_flag=True, help="remove the backend's rules from the kernel and exit")
 @click.option("--log-level", default="INFO", show_default=True, help="the lowest level to log, such as DEBUG or INFO")
-@click.option("--dry-run", is_flag=True, help="with --cleanup: list what would be removed, and change nothing")
+@with_dry_run
 @click.option("--pod-sockets", is_flag=True, help="translate TCP sockets in pods too (backend ebpf); breaks service meshes")
 @FROM_CLUSTER
 @click.option(
@@ -46,6 +48,7 @@ def proxy(
     cleanup: bool,
     log_level: str,
     dry_run: bool = False,
+    output: str = "text",
     pod_sockets: bool = False,
     from_cluster: bool = False,
     root: Path = ROOT,
@@ -78,7 +81,13 @@ def proxy(
         kubeconfig, backend, node.lower(), cidrs, metrics_bind_address, healthz_bind_address, bind_address, cgroup, pod_sockets, dns_config
     )
     if cleanup:
-        click.echo("\n".join(asyncio.run(remove(options, dry_run=dry_run))))
+        preview = announce_host(dry_run=dry_run, output=output)
+        parts = asyncio.run(remove(options, dry_run=dry_run))
+        nothing = f"the proxy backend {backend} has no rules in the kernel; use --backend to choose another"
+        if dry_run:
+            preview.show(*(PlanStep("proxy", part, Method.DELETE) for part in parts), unchanged=nothing)
+        else:
+            click.echo("\n".join(f"removed {part}" for part in parts) or nothing)
     elif from_cluster:
         from .standalone.from_cluster import serve as follow
 

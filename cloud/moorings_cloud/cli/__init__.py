@@ -13,29 +13,38 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from moorings_core.cli.options import DRY_RUN, STATUS_ADDRESS
+from moorings_core.cli.cluster_options import CONTEXT, LAB_ARGUMENT, LAB_OPTION, USER_KUBECONFIG, ChosenCluster, Default, take_cluster
+from moorings_core.cli.cluster_options import choosing_cluster as choosing_cluster
+from moorings_core.cli.options import DRY_RUN, STATUS_ADDRESS, TABLE_OUTPUT
+from moorings_core.terminal.plan_review import announce
 
 if TYPE_CHECKING:
     from moorings_cloud.engine.permissions import Role
 
 FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
-OUTPUT = click.option("-o", "--output", type=click.Choice(["table", "json"]), default="table", show_default=True, help="the output format")
 Verb = Callable[..., Any]
 
 
 def of_cluster(verb: Verb) -> Verb:
-    """Give a verb its cluster as `kubeconfig`, and the cluster file as `config`."""
+    """Give a verb its cluster as `chosen`, since `sweep` has an option --cluster, and the cluster file as `config`."""
 
     @functools.wraps(verb)
-    def called(*words: Any, lab: str | None, name: str | None, kubeconfig: Path | None, **options: Any) -> Any:
-        from moorings_core.config.kubeconfig_choice import kubeconfig_of
-
-        return verb(*words, kubeconfig=kubeconfig_of(lab or name, kubeconfig), **options)
+    def called(*words: Any, **options: Any) -> Any:
+        chosen = take_cluster(options, Default.USER_KUBECONFIG)
+        return verb(*words, chosen=chosen, **options)
 
     found = click.option("--config", type=FILE, help="a cluster file with a `cloud` section; default: the cluster's stored file")(called)
-    found = click.option("--kubeconfig", type=FILE, help="the cluster's kubeconfig; default: $KUBECONFIG or ~/.kube/config")(found)
-    found = click.option("--name", envvar="MOORINGS_LAB_NAME", metavar="LAB", help="the lab to use; the same as the LAB argument")(found)
-    return click.argument("lab", required=False, metavar="[LAB]")(found)
+    return LAB_ARGUMENT(LAB_OPTION(USER_KUBECONFIG(CONTEXT(found))))
+
+
+def _guarded_kubeconfig(chosen: ChosenCluster) -> Path:
+    """A deleted cluster needs no kubeconfig, and even one without a current context may lead to a running cluster."""
+    from moorings_core.config.kubeconfig_choice import server_kubeconfig
+
+    if chosen.named_target:
+        return chosen.kubeconfig()
+    own = chosen.user_kubeconfig()
+    return own if chosen.environment_kubeconfig or own.exists() else server_kubeconfig() or own
 
 
 @click.group()
@@ -45,8 +54,8 @@ def cloud() -> None:
 
 @cloud.command()
 @of_cluster
-@OUTPUT
-def plan(kubeconfig: Path, config: Path | None, output: str) -> None:
+@TABLE_OUTPUT
+def plan(chosen: ChosenCluster, config: Path | None, output: str) -> None:
     """Show what would be created, changed and deleted in the cloud, and why. Changes nothing.
 
     Example: moorings cloud plan --config cloud.yaml
@@ -56,14 +65,14 @@ def plan(kubeconfig: Path, config: Path | None, output: str) -> None:
     from . import output as show
     from . import verbs
 
-    show.plan(asyncio.run(verbs.plan(kubeconfig, config)), output)
+    show.plan(asyncio.run(verbs.plan(chosen.kubeconfig(), config)), chosen.announce(dry_run=True, output=output))
 
 
 @cloud.command()
 @of_cluster
-@OUTPUT
+@TABLE_OUTPUT
 @DRY_RUN
-def apply(kubeconfig: Path, config: Path | None, output: str, dry_run: bool = False) -> None:
+def apply(chosen: ChosenCluster, config: Path | None, output: str, dry_run: bool = False) -> None:
     """Make the changes that `plan` shows, and print them. The exit code is 1 if a change failed.
 
     A running server or `moorings cloud run` makes these changes automatically. `apply` makes them now, without waiting for the next retry.
@@ -74,9 +83,10 @@ def apply(kubeconfig: Path, config: Path | None, output: str, dry_run: bool = Fa
     from . import verbs
 
     if dry_run:
-        show.plan(asyncio.run(verbs.plan(kubeconfig, config)), output)
+        show.plan(asyncio.run(verbs.plan(chosen.kubeconfig(), config)), chosen.announce(dry_run=True, output=output))
         return
-    due, left = asyncio.run(verbs.apply(kubeconfig, config))
+    chosen.announce()
+    due, left = asyncio.run(verbs.apply(chosen.kubeconfig(), config))
     show.apply(due, left, output)
     raise SystemExit(1 if left.steps or left.problems else 0)
 
@@ -87,14 +97,14 @@ def apply(kubeconfig: Path, config: Path | None, output: str, dry_run: bool = Fa
 @click.option(
     "--cluster", default="", metavar="UID", help="select all resources with the owner tag of this deleted cluster; needs --config"
 )
-@OUTPUT
+@TABLE_OUTPUT
 @click.option("--delete-disks", is_flag=True, help="with --cluster and --delete: also delete its disks and snapshots, with their data")
 @DRY_RUN
 @click.option(
     "--force", is_flag=True, help="with --cluster: continue even if the kubeconfig's cluster is unreachable, so its UID can't be checked"
 )
 def sweep(
-    kubeconfig: Path,
+    chosen: ChosenCluster,
     config: Path | None,
     delete: bool,
     cluster: str,
@@ -119,27 +129,32 @@ def sweep(
     if delete_disks and not (cluster and delete):
         raise click.UsageError("--delete-disks needs --cluster and --delete")
     if cluster and delete:
-        asyncio.run(running_cluster.refuse_running(kubeconfig, cluster, force=force))
-    delete = delete and not dry_run
+        asyncio.run(running_cluster.refuse_running(_guarded_kubeconfig(chosen), cluster, force=force))
+    only_reads = dry_run or not delete
     if cluster and config:
-        found = asyncio.run(verbs.sweep_cluster(config, cluster, delete=delete, delete_disks=delete_disks))
+        preview = announce(f"deleted cluster {cluster}", dry_run=only_reads, output=output)
+        found = asyncio.run(verbs.sweep_cluster(config, cluster, delete=not only_reads, delete_disks=delete_disks))
     else:
-        found = asyncio.run(verbs.sweep(kubeconfig, config, delete=delete))
-    show.sweep(found, output)
+        preview = chosen.announce(dry_run=only_reads, output=output)
+        found = asyncio.run(verbs.sweep(chosen.kubeconfig(), config, delete=not only_reads))
+    if dry_run:
+        show.sweep_plan(found, preview, delete=delete)
+    else:
+        show.sweep(found, output)
     raise SystemExit(1 if found.errors else 0)
 
 
 @cloud.command()
 @of_cluster
-@OUTPUT
-def status(kubeconfig: Path, config: Path | None, output: str) -> None:
+@TABLE_OUTPUT
+def status(chosen: ChosenCluster, config: Path | None, output: str) -> None:
     """Show load balancers and their addresses, nodes and their machines, and the remaining quotas."""
     import asyncio
 
     from . import output as show
     from . import verbs
 
-    show.status(asyncio.run(verbs.status(kubeconfig, config)), output)
+    show.status(asyncio.run(verbs.status(chosen.kubeconfig(), config)), output)
 
 
 @cloud.command()

@@ -10,25 +10,29 @@ import click
 
 from moorings_cloud.engine.model import Observed
 from moorings_cloud.engine.plan import Step
+from moorings_core.ports.losses import Loss, LossKind, ObjectName
 from moorings_core.terminal.output import table
+from moorings_core.terminal.plan_output import plan_json
+from moorings_core.terminal.plan_review import Preview
+from moorings_core.terminal.plans import Method, Plan, PlanStep
 
 from .survey import Survey
 from .verbs import Leftovers, Report
 
+METHODS = {"create": Method.CREATE, "update": Method.LIVE, "delete": Method.DELETE}
 DONE = {"create": "created", "update": "updated", "delete": "deleted"}
 
 
-def plan(found: Survey, output: str) -> None:
-    """Print what would be done, and why."""
-    if output == "json":
-        changes = [_change(stack, step) for stack, steps in found.steps.items() for step in steps]
-        document = {"cloud": found.cloud, "cluster": found.cluster, "changes": changes, "problems": dict(found.problems)}
-        _json({**document, "withoutService": [_resource(each) for each in found.orphans]})
-        return
-    rows = [[stack, step.verb, str(step.key), step.reason] for stack, steps in found.steps.items() for step in steps]
-    rows += [[stack, "can't be made", "", text] for stack, text in found.problems.items()]
-    _table(["FOR", "CHANGE", "RESOURCE", "BECAUSE"], rows, f"nothing to change in {found.cloud}")
-    if found.orphans:
+def plan(found: Survey, preview: Preview) -> None:
+    """Print what would be done, and why. The JSON has the cloud's own details beside the fields of every plan."""
+    due = [(stack, step) for stack, steps in found.steps.items() for step in steps]
+    steps = [PlanStep(stack, str(step.key), METHODS[step.verb], notes=[step.reason]) for stack, step in due]
+    steps += [PlanStep(stack, "can't be made", Method.LATER, notes=[text]) for stack, text in found.problems.items()]
+    changes = [_change(stack, step) for stack, step in due]
+    details: dict[str, object] = {"cloud": found.cloud, "cluster": found.cluster, "changes": changes, "problems": dict(found.problems)}
+    details["withoutService"] = [_resource(each) for each in found.orphans]
+    _show(preview, steps, f"nothing to change in {found.cloud}", details)
+    if found.orphans and preview.output != "json":
         click.echo(f"{len(found.orphans)} resources belong to Services that no longer exist: see `moorings cloud sweep`", err=True)
 
 
@@ -50,11 +54,35 @@ def apply(due: Survey, left: Survey, output: str) -> None:
 def sweep(found: Leftovers, output: str) -> None:
     """Print resources without a Service."""
     if output == "json":
-        resources = [_resource(each) | {"state": _outcome(found, each)} for each in found.resources]
-        _json({"deleted": found.deleted, "resources": resources, "errors": dict(found.errors)})
+        _json(_leftovers(found))
         return
     rows = [[each.stack, str(each.key), _age(each), _outcome(found, each)] for each in found.resources]
     _table(["FOR", "RESOURCE", "AGE", "STATE"], rows, "nothing is left over")
+
+
+def sweep_plan(found: Leftovers, preview: Preview, *, delete: bool) -> None:
+    """Print what a sweep would delete."""
+    steps = []
+    for resource in found.resources:
+        if delete and resource.key not in found.kept:
+            kind = LossKind.DATA if resource.key in found.disks else LossKind.FUNCTION
+            loss = Loss(kind, f"the {resource.type}", [ObjectName(resource.type, "", resource.name)])
+            steps.append(PlanStep(resource.stack, str(resource.key), Method.DELETE, losses=[loss]))
+        else:
+            steps.append(PlanStep(resource.stack, str(resource.key), Method.KEEP))
+    _show(preview, steps, "nothing is left over", _leftovers(found))
+
+
+def _show(preview: Preview, steps: Sequence[PlanStep], unchanged: str, details: dict[str, object]) -> None:
+    if preview.output == "json":
+        _json(details | plan_json(Plan(preview.target, steps, preview.server)))
+    else:
+        preview.show(*steps, unchanged=unchanged)
+
+
+def _leftovers(found: Leftovers) -> dict[str, object]:
+    resources = [_resource(each) | {"state": _outcome(found, each)} for each in found.resources]
+    return {"deleted": found.deleted, "resources": resources, "errors": dict(found.errors)}
 
 
 def status(found: Report, output: str) -> None:
@@ -92,7 +120,7 @@ def _resource(each: Observed) -> dict[str, object]:
 
 
 def _outcome(found: Leftovers, each: Observed) -> str:
-    if found.deleted and each.key in found.kept:
+    if found.deleted and each.key in found.kept and each.key in found.disks:
         return "kept: --delete-disks deletes it"
     return found.errors.get(str(each.key)) or found.errors.get(each.stack) or ("deleted" if found.deleted else "left over")
 

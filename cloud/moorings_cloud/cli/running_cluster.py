@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import os
 from pathlib import Path
 
 import click
 import yaml
 
 from moorings_core.client.http import HttpClient
+from moorings_core.client.kubeconfig import files_of
 from moorings_core.client.resources import NAMESPACES
 from moorings_core.ports.errors import MooringsError, reason_of
 from moorings_core.text_files import read_text
@@ -18,8 +18,7 @@ TIMEOUT = 5
 
 async def refuse_running(kubeconfig: Path, cluster: str, *, force: bool) -> None:
     """Raise UsageError if a kubeconfig, or a list as in KUBECONFIG, leads to the cluster of this UID. force: not if that is unknown."""
-    files = [kubeconfig] if os.path.exists(kubeconfig) else [Path(part) for part in str(kubeconfig).split(os.pathsep) if part]
-    for file in files:
+    for file in dict.fromkeys([*files_of(kubeconfig), kubeconfig]):  # merged, the files may choose yet another context
         try:
             uid = await _running_uid(file)
         except Exception as error:  # whatever went wrong, it does not show that the cluster is gone
@@ -33,7 +32,7 @@ async def refuse_running(kubeconfig: Path, cluster: str, *, force: bool) -> None
 
 async def _running_uid(kubeconfig: Path) -> str | None:
     """Return the UID of a kubeconfig's cluster; None if it names no cluster, or nothing listens at the server's address."""
-    if not kubeconfig.exists() or not (yaml.safe_load(read_text(kubeconfig)) or {}).get("clusters"):
+    if not any((yaml.safe_load(read_text(file)) or {}).get("clusters") for file in files_of(kubeconfig)):
         return None
     client = HttpClient.from_kubeconfig(kubeconfig, timeout=TIMEOUT)
     try:

@@ -35,13 +35,14 @@ NO_OWNER_TAG = "kept: it has no owner tag and its machine still exists; delete t
 class Leftovers:
     """resources: those without a Service; deleted: whether they were to be deleted; errors: why something is still there.
 
-    Errors are by stack or by resource. kept: disks and snapshots, where their deletion was not asked for.
+    Errors are by stack or by resource. disks: also snapshots. kept: what a deletion spares.
     """
 
     resources: Sequence[Observed]
     deleted: bool
     errors: Mapping[str, str]
     kept: Collection[ResourceKey] = ()
+    disks: Collection[ResourceKey] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,13 +131,15 @@ async def sweep_cluster(config: Path, cluster: str, *, delete: bool, delete_disk
     try:
         await stacks.refresh()
         found = [each for stack in sorted(stacks.inventory.stacks) for each in stacks.inventory.stack(stack)]
-        doubtful = {str(resource.key): NO_OWNER_TAG for resource in found if delete and _may_be_foreign(stacks, resource)}
+        foreign = {resource.key for resource in found if _may_be_foreign(stacks, resource)}
+        doubtful = {str(key): NO_OWNER_TAG for key in foreign if delete}
         network = await swept(stacks, [resource for resource in found if str(resource.key) not in doubtful], delete=delete)
     finally:
         stacks.close()
     disks, errors = await asyncio.to_thread(sweep_disks, load_file(config), cluster, delete=delete and delete_disks)
-    kept = () if delete_disks else {disk.key for disk in disks}
-    return Leftovers([*found, *disks], delete, {**network.errors, **doubtful, **errors}, kept)
+    disk_keys = {disk.key for disk in disks}
+    kept = foreign if delete_disks else foreign | disk_keys
+    return Leftovers([*found, *disks], delete, {**network.errors, **doubtful, **errors}, kept, disk_keys)
 
 
 def _may_be_foreign(stacks: Stacks, resource: Observed) -> bool:

@@ -9,15 +9,15 @@ import click
 from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.config import installation
 
-from .host_options import unless_given
+from .cluster_options import Default, choosing_cluster
 
 KUBECONFIG = click.option(
     "--kubeconfig",
     type=click.Path(dir_okay=False, path_type=Path),
     default=installation.SERVER_DATA / installation.ADMIN_KUBECONFIG,
-    callback=unless_given(installation.admin_kubeconfig),
-    help="an administrator's kubeconfig; default: the kubeconfig of the server on this host",
+    help="an administrator's kubeconfig; default: $KUBECONFIG, or that of the server on this host",
 )
+with_server = choosing_cluster(Default.SERVER, KUBECONFIG)
 
 
 __getattr__ = names_moved_to("moorings_core.operations.admin_client")

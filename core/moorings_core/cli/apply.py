@@ -12,6 +12,7 @@ import click
 from moorings_core.ports.losses import Waiver
 from moorings_core.terminal.signals import ended_by_signals
 
+from .cluster_choice import Target
 from .cluster_file_argument import ClusterFile
 from .cluster_lifecycle import BUNDLES, MACHINE_SECONDS
 from .cluster_options import ChosenCluster, with_cluster
@@ -40,7 +41,7 @@ FILE = click.option("-f", "--file", "file", type=ClusterFile(), required=True, h
 @NO_WAIT
 @click.option("--restart/--no-restart", default=True, help="restart servers and agents now, or leave the restarts to a later apply")
 @BUNDLES
-@timeout_option(60.0, "timeout of each swap and each restart, in seconds; volumes may take longer to move")
+@timeout_option(60.0, "timeout of each swap and each restart; volumes may take longer to move")
 def apply(
     file: Path,
     cluster: ChosenCluster,
@@ -63,9 +64,12 @@ def apply(
 
     Example: moorings apply -f cluster.yaml --dry-run
     """
+    from moorings_core.config import read
     from moorings_core.operations.apply import execution
     from moorings_core.operations.apply.options import ApplyOptions
     from moorings_core.swaps.backend_swap import Options
+
+    from .file_target import target_of_file
 
     of_storage = Options(force=force, readAll=not trust_tracking)
     if keep is not None:
@@ -77,32 +81,26 @@ def apply(
             await execution.apply(site, options, review)
 
     with ended_by_signals():
-        asyncio.run(work(site_of(cluster, file, options, bundles, force=force)))
-
-
-def _has_machines(text: str, source: str) -> bool:
-    from moorings_core.config.yaml_reader import parse_document
-
-    document = parse_document(text, source)
-    machines = document.fields().get("machines") if document else None
-    return machines is not None and not machines.fields().keys().isdisjoint(("hosts", "pools"))
+        text = read(file)
+        target = target_of_file(cluster, text, str(file))
+        asyncio.run(work(site_of(target, file, text, options, bundles, force=force)))
 
 
 def site_of(
-    cluster: ChosenCluster, file: Path, options: ApplyOptions, bundles: tuple[Path, ...] = (), *, force: bool = False
+    target: Target | None, file: Path, text: str, options: ApplyOptions, bundles: tuple[Path, ...] = (), *, force: bool = False
 ) -> AbstractAsyncContextManager[Site]:
-    """Open the machines, the hosts or the lab that a file is meant for; without a name, its metadata.name is the lab."""
-    from moorings_core.config import read
+    """Open the machines, the hosts or the lab that `target_of_file` has chosen; without a name, its metadata.name is the lab."""
     from moorings_core.config.kubeconfig_choice import labs
     from moorings_core.operations.apply.site import hosts
 
-    text = read(file)
-    if cluster == ChosenCluster(None, None) and _has_machines(text, str(file)):
+    if target is None:
         from moorings_core.operations.clusters import cluster_text, machines_site, session
 
         waivers = options.waivers.union(OF_REMOVALS) if force else options.waivers
         of_machines = session.Options(max(options.timeout, MACHINE_SECONDS), options.dry_run, bundles, waivers=waivers)
         return machines_site.open_machines(cluster_text.ClusterFile.load(file, text), of_machines)
-    if kubeconfig := cluster.hosts_kubeconfig():
-        return nullcontext(hosts(kubeconfig, text, str(file)))
-    return nullcontext(labs(cluster.lab).site(cluster.lab, text, str(file)))
+    if target.kubeconfig and not target.is_lab:
+        return nullcontext(hosts(target.kubeconfig, text, str(file)))
+    site: Site = labs(target.lab).site(target.lab, text, str(file))
+    site.kubeconfig = target.kubeconfig or site.kubeconfig
+    return nullcontext(site)

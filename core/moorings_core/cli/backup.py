@@ -8,9 +8,12 @@ import click
 
 from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.operations.backups.save import save
+from moorings_core.ports.losses import Loss, LossKind, ObjectName
+from moorings_core.terminal.plan_review import announce_host
+from moorings_core.terminal.plans import Method, PlanStep
 
 from .host_options import CONFIG, DATA
-from .options import DRY_RUN
+from .options import with_dry_run
 
 
 @click.command()
@@ -18,14 +21,20 @@ from .options import DRY_RUN
 @DATA
 @CONFIG
 @click.option("--force", is_flag=True, help="replace FILE even if it is not a backup of this cluster")
-@DRY_RUN
-def command(file: Path, data: Path, config_file: Path | None, force: bool = False, dry_run: bool = False) -> None:
+@with_dry_run
+def command(file: Path, data: Path, config_file: Path | None, force: bool = False, dry_run: bool = False, output: str = "text") -> None:
     """Back up a server's objects and keys to a file that only you can read. Run it on the server, which can keep running.
 
     Example: moorings backup /root/cluster.backup
     """
+    preview = announce_host(dry_run=dry_run, output=output)
     page = save(file, data, config_file, force=force, dry_run=dry_run)
-    click.echo(f"{'would put ' if dry_run else ''}{len(page.records)} objects at revision {page.revision} in {file}")
+    contents = f"{len(page.records)} objects at revision {page.revision}"
+    if dry_run:
+        losses = [Loss(LossKind.DATA, "the present contents of", [ObjectName("File", "", str(file))])] if file.exists() else []
+        preview.show(PlanStep(str(file), contents, Method.CREATE, losses=losses))
+    else:
+        click.echo(f"{contents} in {file}")
 
 
 __getattr__ = names_moved_to("moorings_core.server.store_choice")

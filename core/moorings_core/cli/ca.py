@@ -9,13 +9,15 @@ import click
 
 from moorings_core.operations.keys import ca_rotation_steps
 from moorings_core.operations.keys.ca_rotation_driver import CaRotationDriver
+from moorings_core.ports.losses import Loss, LossKind
+from moorings_core.terminal.plan_review import announce_host
+from moorings_core.terminal.plans import Method, PlanStep
 
 from .host_options import DATA
-from .options import DRY_RUN
+from .option_types import Seconds
+from .options import with_dry_run
 
-WAIT = click.option(
-    "--wait", type=click.FloatRange(0), default=300, show_default=True, help="seconds to wait for servers and nodes in each phase"
-)
+WAIT = click.option("--wait", type=Seconds(0), default=300, show_default=True, help="how long to wait for servers and nodes in each phase")
 
 
 @click.group()
@@ -29,15 +31,16 @@ def command() -> None:
 @command.command()
 @DATA
 @WAIT
-@DRY_RUN
-def rotate(data: Path, wait: float, dry_run: bool = False) -> None:
+@with_dry_run
+def rotate(data: Path, wait: float, dry_run: bool = False, output: str = "text") -> None:
     """Create new keys. Servers and nodes then trust both the old and the new keys.
 
     Example: moorings ca rotate
     """
+    preview = announce_host(dry_run=dry_run, output=output)
     asyncio.run(ca_rotation_steps.rotate(CaRotationDriver(data / "pki", wait), dry_run=dry_run))
     if dry_run:
-        click.echo("would create new keys, which all servers and nodes would trust in addition to the old keys")
+        preview.show(PlanStep(str(data / "pki"), "new keys, trusted beside the old ones", Method.LIVE))
         return
     click.echo(
         f"Both CAs are trusted. Next: copy {data}/pki/admin.kubeconfig to where you use it, give other users new certificates "
@@ -50,14 +53,16 @@ def rotate(data: Path, wait: float, dry_run: bool = False) -> None:
 @DATA
 @WAIT
 @click.option("--force", is_flag=True, help="continue even if some pods were started before the rotation or some nodes are not Ready")
-@DRY_RUN
-def finish(data: Path, wait: float, force: bool, dry_run: bool = False) -> None:
+@with_dry_run
+def finish(data: Path, wait: float, force: bool, dry_run: bool = False, output: str = "text") -> None:
     """Switch servers and nodes to the new CA, and stop trusting the old keys.
 
     Example: moorings ca finish
     """
+    preview = announce_host(dry_run=dry_run, output=output)
     asyncio.run(ca_rotation_steps.finish(CaRotationDriver(data / "pki", wait), force=force, dry_run=dry_run))
     if dry_run:
-        click.echo("would stop trusting the old CA and the tokens signed by the old key")
+        loss = Loss(LossKind.FUNCTION, "access with certificates of the old CA, and with tokens that the old key signed")
+        preview.show(PlanStep(str(data / "pki"), "stop trusting the old keys", Method.LIVE, losses=[loss]))
         return
     click.echo("Only the new keys are trusted. Next: moorings backup FILE; earlier backups have the old keys", err=True)

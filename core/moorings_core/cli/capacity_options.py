@@ -20,7 +20,6 @@ def _replaceable(context: click.Context, option: click.Parameter, path: Path | N
 
 
 SEED = click.option("--seed", default=0, show_default=True, help="the seed for random choices, such as ties between nodes")
-OUTPUT = click.option("-o", "--output", type=click.Choice(["text", "json"]), default="text", show_default=True, help="the output format")
 SVG = click.option(
     "--svg",
     type=click.Path(dir_okay=False, writable=True, path_type=Path),

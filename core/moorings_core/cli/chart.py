@@ -10,6 +10,7 @@ import click
 
 from moorings_core.terminal.progress import say
 
+from .option_types import ChoiceWithSynonyms
 from .options import STATUS_ADDRESS
 from .swap_options import timeout_option
 
@@ -21,7 +22,11 @@ FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 KUBECONFIG = click.option("--kubeconfig", type=FILE, help="the cluster's kubeconfig; default: the pod's service account")
 CONFIG = click.option("--config", type=FILE, required=True, help="the cluster file that the chart has rendered")
 PORTS = click.option(
-    "--port", "ports", multiple=True, type=click.Choice(["network", "services"]), help="a backend kind that the chart runs; repeatable"
+    "--port",
+    "ports",
+    multiple=True,
+    type=ChoiceWithSynonyms("network", "services", proxy="services"),
+    help="a backend kind that the chart runs; repeatable",
 )
 
 
@@ -69,7 +74,13 @@ def apply(kubeconfig: Path | None, config: Path, ports: tuple[str, ...], daemon_
 
 @command.command()
 @KUBECONFIG
-@click.option("--port", "ports", multiple=True, type=click.Choice(["network", "services", "cloud"]), help="what runs on nodes; repeatable")
+@click.option(
+    "--port",
+    "ports",
+    multiple=True,
+    type=ChoiceWithSynonyms("network", "services", "cloud", proxy="services"),
+    help="what runs on nodes; repeatable",
+)
 @timeout_option(240.0, "seconds to wait for the nodes")
 def uninstall(kubeconfig: Path | None, ports: tuple[str, ...], timeout: float) -> None:
     """Remove the chart's rules, routes and files from all nodes. The command refuses while pods use the network."""

@@ -14,10 +14,12 @@ from moorings_core.terminal.progress import say
 from moorings_core.terminal.signals import ended_by_signals
 
 from .cluster_options import ChosenCluster, with_cluster
+from .option_types import WholeSeconds
+from .options import TABLE_OUTPUT
 
 MAX_NODES = 32
 SHOWN_FAILURES = 4
-SECONDS = click.IntRange(1, 3600)
+SECONDS = WholeSeconds(1, 3600)
 
 
 @click.command("check")
@@ -32,7 +34,7 @@ SECONDS = click.IntRange(1, 3600)
 @click.option("--from-here", is_flag=True, help="also reach the LoadBalancer and the Ingress from this machine")
 @click.option("--timeout", type=SECONDS, default=120, show_default=True, help="seconds to wait for a pod, volume or load balancer")
 @click.option("--settle", type=SECONDS, default=10, show_default=True, help="seconds to wait for traffic inside the cluster")
-@click.option("-o", "--output", type=click.Choice(["table", "json"]), default="table", help="the output format")
+@TABLE_OUTPUT
 def command(cluster: ChosenCluster, only: tuple[str, ...], skip: tuple[str, ...], output: str, **options: Any) -> None:
     """Test a cluster's network and storage with real pods.
 
@@ -47,6 +49,7 @@ def command(cluster: ChosenCluster, only: tuple[str, ...], skip: tuple[str, ...]
         raise click.UsageError("--only and --skip exclude every check")
     if len(settings.nodes) > MAX_NODES:
         raise click.UsageError(f"--node: at most {MAX_NODES} nodes in one run")
+    cluster.announce()
     with ended_by_signals():
         results = cluster.run(lambda client: run_checks(client, settings, say))
     has_failed = any(result.failures for result in results)

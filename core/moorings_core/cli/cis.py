@@ -10,24 +10,25 @@ from pathlib import Path
 import click
 
 from moorings_core.compatibility.moved_modules import names_moved_to
-from moorings_core.operations.admin_client import with_client
 from moorings_core.operations.cis.rows import check_all
 
-from .admin_connection import KUBECONFIG
+from .admin_connection import with_server
+from .cluster_options import LAB_ARGUMENT, ChosenCluster
 from .host_options import DATA
 from .options import TEXT_OUTPUT
 
 
 @click.command()
-@KUBECONFIG
+@LAB_ARGUMENT
+@with_server
 @DATA
 @TEXT_OUTPUT
-def command(kubeconfig: Path, data: Path, output: str) -> None:
+def command(cluster: ChosenCluster, data: Path, output: str) -> None:
     """Check the security of a running cluster without changing it. The exit code is 1 if a check fails.
 
     Example: moorings cis
     """
-    rows = with_client(kubeconfig, partial(check_all, data))
+    rows = cluster.run(partial(check_all, data))
     if output == "json":
         click.echo(json.dumps([row._asdict() for row in rows], indent=2))
     else:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 import sys
 from functools import partial
@@ -10,15 +11,18 @@ from pathlib import Path
 import click
 
 from moorings_core.compatibility.moved_modules import names_moved_to
-from moorings_core.config.kubeconfig_choice import lab_names, labs
-from moorings_core.operations.admin_client import with_client
+from moorings_core.config import read
+from moorings_core.operations.admin_client import connected
+from moorings_core.operations.apply.options import ApplyOptions
 from moorings_core.operations.status.cluster_findings import Finding
 from moorings_core.operations.status.cluster_status import cluster_status
 
 from . import cluster_lifecycle
-from .admin_connection import KUBECONFIG
-from .cluster_options import LAB_ARGUMENT, LAB_OPTION, one_of
-from .host_options import is_given
+from .admin_connection import with_server
+from .apply import site_of
+from .cluster_file_argument import ClusterFile
+from .cluster_options import LAB_ARGUMENT, ChosenCluster
+from .file_target import target_of_file
 from .options import TEXT_OUTPUT
 
 
@@ -36,21 +40,31 @@ for verb in (cluster_lifecycle.create, cluster_lifecycle.upgrade, cluster_lifecy
 
 @command.command()
 @LAB_ARGUMENT
-@LAB_OPTION
-@KUBECONFIG
+@with_server
+@click.option("-f", "--file", type=ClusterFile(), help="read the cluster that `apply` would change with this file; - for standard input")
 @TEXT_OUTPUT
-def status(kubeconfig: Path, output: str, lab: str | None = None, name: str | None = None) -> None:
+def status(cluster: ChosenCluster, file: Path | None, output: str) -> None:
     """Show a cluster's problems and the commands that fix them. The exit code is 1 if there are problems.
-
-    Without --name or --kubeconfig, it reads the cluster of the server on this host, or else the default lab.
 
     Example: moorings cluster status
     """
-    lab = one_of(lab, name)
-    is_lab = not is_given("kubeconfig") and (lab is not None or (not kubeconfig.exists() and bool(lab_names())))
-    if is_lab:
-        kubeconfig = labs(lab).kubeconfig(lab)
-    report(with_client(kubeconfig, partial(cluster_status, is_lab=is_lab)), output)
+    if file is None:
+        report(cluster.run(partial(cluster_status, is_lab=cluster.target.is_lab)), output)
+    else:
+        report(_status_by_file(cluster, file), output)
+
+
+def _status_by_file(cluster: ChosenCluster, file: Path) -> list[Finding]:
+    text = read(file)
+    target = target_of_file(cluster, text, str(file))
+
+    async def work() -> list[Finding]:
+        async with site_of(target, file, text, ApplyOptions(timeout=60.0, dry_run=True)) as site:
+            if not site.has_api:
+                return [Finding("servers", "no server is running", f"moorings apply -f {file}")]
+            return await connected(site.kubeconfig, partial(cluster_status, is_lab=target is not None and target.is_lab))
+
+    return asyncio.run(work())
 
 
 def report(found: list[Finding], output: str) -> None:

@@ -17,13 +17,15 @@ from moorings_core.terminal.plan_review import Review, ask
 from moorings_core.terminal.progress import say
 from moorings_core.terminal.signals import ended_by_signals
 
+from .option_types import WholeSeconds
+from .options import FILE_OR_STDIN
 from .plan_options import with_review, with_waivers
 
 MACHINE_SECONDS = 300
 GLIBCS = [f"2.{minor}" for minor in range(OLDEST_GLIBC, 60)]
 EXISTING_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 NEW_FILE = click.Path(dir_okay=False, path_type=Path)
-FILE = click.option("-f", "--file", type=EXISTING_FILE, required=True, help="the cluster file, which must have a `machines` section")
+FILE = click.option("-f", "--file", type=FILE_OR_STDIN, required=True, help="the cluster file, which must have a `machines` section")
 BUNDLES = click.option(
     "--bundle",
     "bundles",
@@ -38,7 +40,7 @@ CHECK_IMAGE = click.option(
 )
 TIMEOUT = click.option(
     "--timeout",
-    type=click.IntRange(1, 86400),
+    type=WholeSeconds(1, 86400),
     default=MACHINE_SECONDS,
     show_default=True,
     help="seconds to wait for each machine, process or pod to start",
@@ -125,7 +127,7 @@ def delete(file: Path, review: Review, delete_data: bool) -> None:
 
 @click.command()
 @click.argument("output", type=NEW_FILE)
-@click.option("-f", "--file", type=EXISTING_FILE, help="include the backends and the cloud SDKs that this cluster file uses")
+@click.option("-f", "--file", type=FILE_OR_STDIN, help="include the backends and the cloud SDKs that this cluster file uses")
 @click.option("--python", type=click.Choice(PYTHONS), default=PYTHONS[0], show_default=True, help="the Python version of the hosts")
 @click.option(
     "--architecture",

@@ -1,4 +1,4 @@
-"""The options that choose a verb's cluster: [LAB], --name, --kubeconfig; default: the unnamed lab, or this server if there are no labs.
+"""The options that choose a verb's cluster: [LAB], --name, --kubeconfig and --context. `cluster_choice` has the rule.
 
 Only click is imported here, so that `--help` stays fast.
 """
@@ -6,17 +6,17 @@ Only click is imported here, so that `--help` stays fast.
 from __future__ import annotations
 
 import functools
-from collections.abc import Awaitable, Callable
+import os
+from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
+from typing import Any
 
 import click
 from click.core import ParameterSource
 
-if TYPE_CHECKING:
-    from moorings_core.client.http import HttpClient
+from .cluster_choice import ChosenCluster as ChosenCluster
+from .cluster_choice import Default as Default
 
-T = TypeVar("T")
 Verb = Callable[..., Any]
 
 
@@ -39,57 +39,79 @@ LAB_OPTION = click.option(
     help="the lab; default: the one created by `up` without a name",
 )
 LAB_ARGUMENT = click.argument("lab", required=False, metavar="[LAB]", shell_complete=_complete_lab)
-KUBECONFIG = click.option(
-    "--kubeconfig",
-    "kubeconfig_file",
-    type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="the kubeconfig of a cluster that is not a lab; default on a server without labs: that server's kubeconfig",
-)
+KUBECONFIG_HELP = "the cluster's kubeconfig; default: $KUBECONFIG"
+EXISTING_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+KUBECONFIG = click.option("--kubeconfig", "kubeconfig_file", type=EXISTING_FILE, help=KUBECONFIG_HELP)
+USER_KUBECONFIG = click.option("--kubeconfig", type=EXISTING_FILE, help=f"{KUBECONFIG_HELP} or ~/.kube/config")
+CONTEXT = click.option("--context", "context_name", metavar="NAME", allow_from_autoenv=False, help="the context of the kubeconfig")
 
 
-class ChosenCluster(NamedTuple):
-    """The lab and the kubeconfig that the command line names; both may be missing."""
+def choosing_cluster(default: Default, kubeconfig: Verb = USER_KUBECONFIG, name: Verb = LAB_OPTION) -> Callable[[Verb], Verb]:
+    """Return a decorator that adds --name, --kubeconfig and --context. The verb receives them, and any [LAB], as `cluster`.
 
-    lab: str | None
-    kubeconfig_file: Path | None
+    A verb passes options of its own where their types, defaults or variables are released.
+    """
 
-    def hosts_kubeconfig(self) -> Path | None:
-        """Return the kubeconfig of a cluster on hosts, or None if a lab is meant."""
-        from moorings_core.config.kubeconfig_choice import lab_names, server_kubeconfig
+    def decorate(verb: Verb) -> Verb:
+        @functools.wraps(verb)
+        def called(*words: Any, **options: Any) -> Any:
+            cluster = take_cluster(options, default)
+            return verb(*words, cluster=cluster, **options)
 
-        if self.kubeconfig_file is not None or self.lab is not None:
-            return self.kubeconfig_file
-        kubeconfig = server_kubeconfig()
-        return kubeconfig if kubeconfig and not lab_names() else None
+        decorated: Verb = name(kubeconfig(CONTEXT(called)))
+        return decorated
 
-    def kubeconfig(self) -> Path:
-        """Return the kubeconfig: the one given, this server's, or a lab's. Raises MooringsError, UsageError."""
-        from moorings_core.config.kubeconfig_choice import labs
+    return decorate
 
-        return self.hosts_kubeconfig() or labs(self.lab).kubeconfig(self.lab)
 
-    def run(self, work: Callable[[HttpClient], Awaitable[T]]) -> T:
-        """Return what `work` returns, given a client of the cluster."""
-        import asyncio
-
-        from moorings_core.operations.admin_client import connected
-
-        return asyncio.run(connected(self.kubeconfig(), work))
+with_cluster_options = choosing_cluster(Default.LAB, KUBECONFIG)
+"""For a verb whose arguments leave no room for [LAB]"""
 
 
 def with_cluster(verb: Verb) -> Verb:
-    """Add [LAB], --name and --kubeconfig to a verb, which receives them as `cluster: ChosenCluster`."""
+    """Add [LAB], --name, --kubeconfig and --context to a verb, which receives them as `cluster: ChosenCluster`."""
     return LAB_ARGUMENT(with_cluster_options(verb))
 
 
-def with_cluster_options(verb: Verb) -> Verb:
-    """As `with_cluster`, for a verb whose arguments leave no room for [LAB]."""
+def with_lab_options(verb: Verb) -> Verb:
+    """As `with_cluster_options`, for a verb that only works on labs. It receives `name`, which is None for the default lab."""
 
     @functools.wraps(verb)
-    def called(*words: Any, name: str | None, kubeconfig_file: Path | None, lab: str | None = None, **options: Any) -> Any:
-        return verb(*words, cluster=ChosenCluster(one_of(lab, name), kubeconfig_file), **options)
+    def called(*words: Any, cluster: ChosenCluster, **options: Any) -> Any:
+        target = cluster.named_target
+        if target and not target.is_lab and cluster.has_flags:
+            raise click.UsageError("this command needs a lab, and the kubeconfig's context leads to none: `moorings list` shows the labs")
+        return verb(*words, name=target.lab if target else None, **options)
 
-    return LAB_OPTION(KUBECONFIG(called))
+    return with_cluster_options(called)
+
+
+def take_cluster(options: dict[str, Any], default: Default) -> ChosenCluster:
+    """Remove the options that choose the cluster from a verb's options, and return their choice. Raises UsageError."""
+    lab = one_of(options.pop("lab", None), _take_flag(options, "name", "MOORINGS_LAB_NAME"))
+    kubeconfig = _take_flag(options, "kubeconfig_file" if "kubeconfig_file" in options else "kubeconfig", "KUBECONFIG")
+    context = options.pop("context_name", None)
+    if context == "":
+        raise click.UsageError("--context is empty: `kubectl config get-contexts` lists the contexts")
+    if context and lab is not None:
+        raise click.UsageError(f"both the lab {lab!r} and the context {context!r} are named: leave one out")
+    files = os.environ.get("KUBECONFIG")
+    return ChosenCluster(
+        lab,
+        kubeconfig.expanduser() if kubeconfig else None,
+        context,
+        environment_lab=os.environ.get("MOORINGS_LAB_NAME") or None,
+        environment_kubeconfig=Path(files).expanduser() if files else None,
+        default=default,
+    )
+
+
+def _take_flag(options: dict[str, Any], name: str, variable: str) -> Any:
+    """Return None for a default, and for a value that click took from the shared variable: both rank below --context."""
+    value = options.pop(name, None)
+    source = click.get_current_context().get_parameter_source(name)
+    is_shared = source is ParameterSource.ENVIRONMENT and Path(value) == Path(os.environ.get(variable, ""))
+    return None if is_shared or source is ParameterSource.DEFAULT else value
 
 
 def one_of(word: str | None, option: str | None) -> str | None:

@@ -8,10 +8,14 @@ import click
 
 from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.operations.nodes.credentials import issue
+from moorings_core.pki.node_credentials import NodeCredentials
+from moorings_core.ports.losses import Loss, LossKind, ObjectName
+from moorings_core.terminal.plan_review import announce_host
+from moorings_core.terminal.plans import Method, PlanStep
 
 from .host_options import CONFIG, DATA
 from .node_name import node_name
-from .options import DRY_RUN
+from .options import with_dry_run
 
 
 @click.command()
@@ -22,7 +26,7 @@ from .options import DRY_RUN
 @DATA
 @click.option("--out", type=click.Path(file_okay=False, path_type=Path), required=True, help="the directory to write; copy it to the node")
 @click.option("--force", is_flag=True, help="overwrite other credentials in --out")
-@DRY_RUN
+@with_dry_run
 def command(
     node: str,
     addresses: tuple[str, ...],
@@ -32,13 +36,19 @@ def command(
     out: Path,
     force: bool = False,
     dry_run: bool = False,
+    output: str = "text",
 ) -> None:
     """Create the credentials for a node. Run it on the server, then copy the directory to the node.
 
     Example: moorings credentials node-1 --address 192.0.2.11 --server 192.0.2.10 --out node-1
     """
+    preview = announce_host(dry_run=dry_run, output=output)
     issue(node, addresses, host, out, data=data, config_file=config_file, force=force, dry_run=dry_run)
-    click.echo(f"would write the credentials of {node} to {out}" if dry_run else str(out))
+    if dry_run:
+        loss = Loss(LossKind.DATA, "the present credentials in", [ObjectName("File", "", str(out))])
+        preview.show(PlanStep(str(out), f"credentials of {node}", Method.CREATE, losses=[loss] if NodeCredentials(out).exist() else []))
+    else:
+        click.echo(str(out))
 
 
 __getattr__ = names_moved_to("moorings_core.operations.nodes.credentials")

@@ -23,15 +23,21 @@ def diff(file: Path, cluster: ChosenCluster, output: str = "text") -> None:
 
     Example: moorings diff -f cluster.yaml
     """
+    from moorings_core.config import read
     from moorings_core.operations.apply.options import ApplyOptions
     from moorings_core.operations.apply.plan import field_step, propose
     from moorings_core.operations.apply.site import NotRunning
     from moorings_core.terminal.plan_review import Review
     from moorings_core.terminal.plans import Plan
 
+    from .file_target import target_of_file
+
+    text = read(file)
+    target = target_of_file(cluster, text, str(file))
+
     async def compare() -> Plan:
         options = ApplyOptions(timeout=60.0, dry_run=True)
-        async with site_of(cluster, file, options) as site:
+        async with site_of(target, file, text, options) as site:
             return (await propose(site, options, checked=False)).plan
 
     try:

@@ -17,10 +17,13 @@ from moorings_core.operations.install import server as server_installation
 from moorings_core.operations.install import systemd_units
 from moorings_core.operations.install.install_checks import InstallRefused
 from moorings_core.operations.install.process import TOKEN_VARIABLE
+from moorings_core.terminal.plan_review import announce_host
+from moorings_core.terminal.plans import Method, PlanStep
 
 from .host_options import is_given
 from .node_name import node_name
-from .options import DRY_RUN
+from .option_types import Seconds
+from .options import with_dry_run
 
 ETC = installation.CLUSTER_FILE.parent
 DIRECTORY = click.Path(file_okay=False, resolve_path=True, path_type=Path)
@@ -28,7 +31,7 @@ FOREGROUND = click.option(
     "--foreground", is_flag=True, help="run in the foreground instead of installing a systemd unit, for other init systems"
 )
 WAIT = click.option(
-    "--wait", type=click.FloatRange(0), default=120, show_default=True, help="seconds to wait until the service is ready; 0: do not wait"
+    "--wait", type=Seconds(0), default=120, show_default=True, help="how long to wait until the service is ready; 0: do not wait"
 )
 MORE = click.argument("more", nargs=-1, metavar="[-- FLAGS]", type=click.UNPROCESSED)
 RESET = click.option("--reset-flags", is_flag=True, help="discard the FLAGS of earlier installations, except --root")
@@ -49,7 +52,7 @@ def command() -> None:
 @FOREGROUND
 @WAIT
 @RESET
-@DRY_RUN
+@with_dry_run
 @MORE
 def server(
     config: Path | None,
@@ -60,6 +63,7 @@ def server(
     more: tuple[str, ...],
     reset_flags: bool = False,
     dry_run: bool = False,
+    output: str = "text",
 ) -> None:
     """Install the control plane, or change its flags. Flags that you omit keep their values.
 
@@ -67,6 +71,7 @@ def server(
 
     Example: moorings install server --config cluster.yaml --advertise 192.0.2.10
     """
+    preview = announce_host(dry_run=dry_run, output=output)
     installed = _installed("server", "data", foreground=foreground)
     given = Flags.parse([*_given("data", data), *_given("advertise", advertise), *_given("config", config), *more])
     plan = server_installation.plan(installed, given, data, reset=reset_flags)
@@ -75,7 +80,7 @@ def server(
     if not foreground:
         plan = server_installation.as_unit(installed, plan)
     if dry_run:
-        click.echo(f"would start: moorings server {shlex.join(plan.flags.words())}")
+        preview.show(_start_step("server", installed, plan.flags))
         return
     kubeconfig = server_installation.install(plan, wait, foreground=foreground)
     click.echo(f"Next: export KUBECONFIG={shlex.quote(str(kubeconfig))}; moorings token create", err=True)
@@ -104,7 +109,7 @@ def server(
 @FOREGROUND
 @WAIT
 @RESET
-@DRY_RUN
+@with_dry_run
 @MORE
 def agent(
     url: str | None,
@@ -117,6 +122,7 @@ def agent(
     more: tuple[str, ...],
     reset_flags: bool = False,
     dry_run: bool = False,
+    output: str = "text",
 ) -> None:
     """Join a cluster and install the agent, or change its flags. Flags that you omit keep their values.
 
@@ -124,6 +130,7 @@ def agent(
 
     Example: moorings install agent --join https://192.0.2.10:6443 --token TOKEN -- --label disk=ssd
     """
+    preview = announce_host(dry_run=dry_run, output=output)
     installed = _installed("agent", "credentials", foreground=foreground)
     flags = Flags.parse([*_given("credentials", credentials), *more])
     request = agent_installation.AgentRequest(flags, credentials, node, is_given("node"), given, url, token)
@@ -133,13 +140,19 @@ def agent(
     if not foreground:
         agent_installation.check_unit(plan)
     if dry_run:
+        steps = []
         if plan.must_join():
-            click.echo(f"would join {plan.url} and write new credentials to {plan.files.directory}")
+            steps.append(PlanStep(str(plan.files.directory), f"credentials from {plan.url}", Method.CREATE))
         if plan.changes_server():
-            click.echo(f"would use the server {plan.url}")
-        click.echo(f"would start: moorings agent {shlex.join(plan.flags.words())}")
+            steps.append(PlanStep("server", f"use {plan.url}", Method.RESTART))
+        preview.show(*steps, _start_step("agent", installed, plan.flags))
         return
     agent_installation.install(plan, wait, foreground=foreground)
+
+
+def _start_step(role: str, installed: Flags | None, flags: Flags) -> PlanStep:
+    method = Method.CREATE if installed is None else Method.RESTART
+    return PlanStep(role, "start", method, notes=[f"moorings {role} {shlex.join(flags.words())}"])
 
 
 def _check_syntax(role: str, flags: Flags) -> None:

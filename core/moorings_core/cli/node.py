@@ -11,9 +11,10 @@ from click.shell_completion import CompletionItem
 
 from moorings_core.entry_points import entry_points
 from moorings_core.ports.losses import Waiver
-from moorings_core.terminal.plan_review import Review
+from moorings_core.terminal.plan_review import Review, announce
 
-from .cluster_options import LAB_OPTION
+from .cluster_options import with_lab_options
+from .host_options import is_given
 from .options import WAIT
 from .plan_options import OF_REMOVALS, with_review, with_waivers
 
@@ -56,6 +57,11 @@ def _labs() -> LabNodes:
     return labs
 
 
+def _refuse_kubeconfig() -> None:
+    if is_given("kubeconfig_file") or is_given("context_name"):
+        raise click.UsageError("--cloud acts on the server in --data: leave out --kubeconfig and --context")
+
+
 def _complete(context: click.Context, parameter: click.Parameter, incomplete: str) -> list[CompletionItem]:
     labs = _load_labs()
     return labs.complete(context, parameter, incomplete) if labs else []
@@ -79,7 +85,7 @@ def node() -> None:
 
 @node.command()
 @click.argument("node_name", metavar="[[LAB/]NODE]", default="")
-@LAB_OPTION
+@with_lab_options
 @click.option("--cpu", type=click.FloatRange(0.05), help="the node's CPU cores; default: all")
 @click.option("--memory", default="", help="the node's memory, such as 1Gi; default: all")
 @click.option("--disk", default="", help="in a lab: the size of the node's own disk, such as 2Gi; default: no disk")
@@ -108,14 +114,14 @@ def add(
     from moorings_core.config import lab_disk
     from moorings_core.ports.cluster import LabNode
     from moorings_core.ports.topology import MAIN_SWITCH
-    from moorings_core.values.quantity import to_int
+    from moorings_core.values.sizes import parse_bytes
 
     if wrong := next((label for label in labels if not label.partition("=")[1]), None):
         raise click.UsageError(f"--label {wrong}: expected NAME=VALUE")
     try:
-        most = to_int(memory) if memory else 0
+        most = parse_bytes(memory) if memory else 0
     except ValueError as error:
-        raise click.UsageError(f"--memory {memory}: expected an amount such as 512Mi or 1Gi") from error
+        raise click.UsageError(f"--memory: {error}") from error
     if disk and cloud:
         raise click.UsageError("--disk is for labs: give it or --cloud, not both")
     try:
@@ -126,10 +132,12 @@ def add(
     if cloud:
         from moorings_core.operations.nodes import cloud_nodes
 
+        _refuse_kubeconfig()
         if switches:
             raise click.UsageError("--switch is for labs, and can't be combined with --cloud")
         if cpu and cpu != int(cpu):
             raise click.UsageError(f"--cpu {cpu:g}: a machine has whole CPUs")
+        announce(f"the cluster of {data}")
         click.echo(asyncio.run(cloud_nodes.add(data, cloud_nodes.Wanted(node_name, int(cpu or 0), most, zone, pairs), wait)))
         return
     _labs().add_node(
@@ -139,7 +147,7 @@ def add(
 
 @node.command()
 @click.argument("node_name", metavar="[LAB/]NODE", shell_complete=_complete)
-@LAB_OPTION
+@with_lab_options
 @with_waivers(*OF_REMOVALS)
 @click.option("--force", is_flag=True, help="the same as all of the five flags above")
 @CLOUD
@@ -154,6 +162,7 @@ def remove(
     if cloud:
         from moorings_core.operations.nodes import cloud_nodes
 
+        _refuse_kubeconfig()
         asyncio.run(cloud_nodes.remove(data, node_name, wait, force=force, review=review, waivers=waivers))
         return
     _labs().remove_node(name, node_name, wait, force=force, dry_run=review.dry_run, review=review, waivers=waivers)

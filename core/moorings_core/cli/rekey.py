@@ -9,20 +9,23 @@ import click
 
 from moorings_core.operations.keys import rekey
 from moorings_core.pki.encryption_keys import add_key
+from moorings_core.terminal.plan_review import announce_host
+from moorings_core.terminal.plans import Method, PlanStep
 
 from .host_options import CONFIG, DATA
-from .options import DRY_RUN
+from .option_types import Seconds
+from .options import with_dry_run
 
 
 @click.command()
 @DATA
 @CONFIG
-@click.option(
-    "--wait", type=click.FloatRange(0), default=300, show_default=True, help="seconds to wait for the re-encryption; 0: do not wait"
-)
+@click.option("--wait", type=Seconds(0), default=300, show_default=True, help="how long to wait for the re-encryption; 0: do not wait")
 @click.option("--force", is_flag=True, help="only add the key, without checking the store or other servers")
-@DRY_RUN
-def command(data: Path, config_file: Path | None = None, wait: float = 300, force: bool = False, dry_run: bool = False) -> None:
+@with_dry_run
+def command(
+    data: Path, config_file: Path | None = None, wait: float = 300, force: bool = False, dry_run: bool = False, output: str = "text"
+) -> None:
     """Rotate the key that encrypts stored objects, and print its ID. Run it on the server.
 
     The new key becomes the first key in DATA/pki/encryption.json. If the server is running, the command waits until no object needs an
@@ -31,9 +34,10 @@ def command(data: Path, config_file: Path | None = None, wait: float = 300, forc
     Servers that share a store need the same key file, so edit it by hand in that case: add the new key in second place on every server,
     then move it to first place.
     """
+    preview = announce_host(dry_run=dry_run, output=output)
     plan = rekey.prepare(data, config_file, force=force)
     if dry_run:
-        click.echo(f"would add a new key to {plan.key_file}")
+        preview.show(PlanStep(str(plan.key_file), "add a new key", Method.LIVE))
         return
     key = add_key(plan.key_file)
     click.echo(key)

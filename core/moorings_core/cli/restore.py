@@ -9,22 +9,29 @@ import click
 
 from moorings_core.config import installation, load_file
 from moorings_core.operations.backups.restore import restore
+from moorings_core.terminal.plan_review import announce_host
+from moorings_core.terminal.plans import Method, PlanStep
 
 from .host_options import CONFIG, DATA
-from .options import DRY_RUN
+from .options import with_dry_run
 
 
 @click.command()
 @click.argument("file", type=click.Path(exists=True, dir_okay=False, path_type=Path))
 @DATA
 @CONFIG
-@DRY_RUN
-def command(file: Path, data: Path, config_file: Path | None, dry_run: bool = False) -> None:
+@with_dry_run
+def command(file: Path, data: Path, config_file: Path | None, dry_run: bool = False, output: str = "text") -> None:
     """Restore a server's data from a backup, into an empty directory and the store that the cluster file names.
 
     Example: moorings restore /root/cluster.backup
     """
+    preview = announce_host(dry_run=dry_run, output=output)
     config = load_file(config_file or installation.cluster_file(data)).server.store
     count, revision = asyncio.run(restore(file, data, config, dry_run=dry_run))
-    click.echo(f"{count} objects of revision {revision} {'would be ' if dry_run else ''}restored to {data}")
+    contents = f"{count} objects of revision {revision}"
+    if dry_run:
+        preview.show(PlanStep(str(data), contents, Method.CREATE))
+    else:
+        click.echo(f"{contents} restored to {data}")
     click.echo(f"The store is {config.backend}.", err=True)

@@ -17,7 +17,8 @@ from moorings_core.capacity.trace_lines import lines_of
 from moorings_core.scheduler.configuration import configuration
 from moorings_core.scheduler.profiles.profile import Profile
 
-from .capacity_options import OUTPUT, SCHEDULER_CONFIG, SEED, SVG
+from .capacity_options import SCHEDULER_CONFIG, SEED, SVG
+from .options import TEXT_OUTPUT
 
 
 @click.command()
@@ -26,7 +27,7 @@ from .capacity_options import OUTPUT, SCHEDULER_CONFIG, SEED, SVG
 @click.option("--compaction/--no-compaction", default=True, help="whether to search for the fewest machines that hold the peak load")
 @SCHEDULER_CONFIG
 @SEED
-@OUTPUT
+@TEXT_OUTPUT
 @SVG
 def command(
     file: BinaryIO, name: str | None, compaction: bool, scheduler_config: str | None, seed: int, output: str, svg: Path | None

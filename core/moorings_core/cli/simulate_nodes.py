@@ -12,29 +12,32 @@ from moorings_core.client.http import HttpClient
 from moorings_core.config import read
 from moorings_core.config.validation import validate
 from moorings_core.log import setup_logging
-from moorings_core.operations.admin_client import with_client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.simulated_nodes.simulator import simulate
 from moorings_core.supervise import until_stopped
 
-from .admin_connection import KUBECONFIG
-
-FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
+from .admin_connection import with_server
+from .cluster_options import LAB_ARGUMENT, ChosenCluster
+from .options import FILE_OR_STDIN
 
 
 @click.command()
-@click.option("-f", "--config", "config_file", type=FILE, required=True, help="a cluster file with simulated nodes in lab.nodes")
+@click.option(
+    "-f", "--file", "--config", "config_file", type=FILE_OR_STDIN, required=True, help="a cluster file with simulated nodes in lab.nodes"
+)
 @click.option("--stages", multiple=True, type=click.Path(exists=True), help="a file or directory with kwok's Stage objects; repeatable")
-@KUBECONFIG
+@LAB_ARGUMENT
+@with_server
 @click.option("--log-level", default="INFO", show_default=True, help="the lowest level to log, such as DEBUG or INFO")
-def command(config_file: Path, stages: tuple[str, ...], kubeconfig: Path, log_level: str) -> None:
+def command(config_file: Path, stages: tuple[str, ...], cluster: ChosenCluster, log_level: str) -> None:
     """Simulate nodes against any API server until stopped. The Node objects remain, and the next run reuses them."""
     setup_logging(log_level)
     config = validate(read(config_file), str(config_file)).config
     if not config.lab.simulated:
         raise click.UsageError(f"{config_file} has no entry with `runtime: simulated` in lab.nodes")
     simulation = replace(config.lab.simulation, stages=(*config.lab.simulation.stages, *stages))
-    with_client(kubeconfig, partial(_run, replace(config, lab=replace(config.lab, simulation=simulation))))
+    cluster.announce()
+    cluster.run(partial(_run, replace(config, lab=replace(config.lab, simulation=simulation))))
 
 
 async def _run(config: ClusterConfig, client: HttpClient) -> None:

@@ -14,6 +14,7 @@ from moorings_core.terminal.progress import say
 from moorings_core.terminal.signals import ended_by_signals
 
 from .cluster_options import ChosenCluster, Verb, with_cluster
+from .option_types import Seconds, WholeSeconds
 from .plan_options import with_review, with_waivers
 from .swap_options import PARAMETERS, WAIT, checked_seconds, parameter_patch, timeout_option
 from .swap_storage import storage
@@ -82,13 +83,13 @@ def _swap_verb(name: str, default_timeout: float, *offered: Waiver) -> Callable[
 
 
 def _drain_option(default: float, meaning: str) -> Callable[[Verb], Verb]:
-    return click.option("--drain", default=default, show_default=True, callback=checked_seconds, help=meaning)
+    return click.option("--drain", type=Seconds(), default=default, show_default=True, callback=checked_seconds, help=meaning)
 
 
 @_swap_verb("network", 60.0, Waiver.SKIP_PROBES, Waiver.ALLOW_UNOWNED_PODS, Waiver.ALLOW_PARTITION, Waiver.ALLOW_STRANDING)
 @click.option("--mtu", metavar="BYTES|auto", help="the MTU of pods, including running pods")
 @FORCE
-@click.option("--drain", type=click.IntRange(1, 86400), help="seconds to drain one node in a swap to or from external  [default: 300]")
+@click.option("--drain", type=WholeSeconds(1, 86400), help="seconds to drain one node in a swap to or from external  [default: 300]")
 def network(mtu: str | None, force: bool, drain: int | None) -> Spec:
     """Swap the network backend without losing packets.
 
@@ -193,7 +194,7 @@ async def _swap(client: HttpClient, cluster: ChosenCluster, spec: Spec, review: 
 
     source = await swapping.present_choice(client, spec)
     spec = spec | {"parameters": {**_lab_parameters(cluster, spec, source), **spec["parameters"]}}
-    if not await swap_planning.accepts_swap(client, spec, review):
+    if not await swap_planning.accepts_swap(client, spec, review, cluster.lab_name()):
         return
     started = time.monotonic()
     if not wait:
@@ -213,9 +214,10 @@ def _lab_parameters(cluster: ChosenCluster, spec: Spec, source: Choice) -> dict[
     """Return a lab's defaults for a new backend. The present one repeats its own values, so a repeated command finds its swap."""
     from moorings_core.config.kubeconfig_choice import labs
 
-    if cluster.hosts_kubeconfig():
+    lab = cluster.lab_name()
+    if lab is None:
         return {}
-    defaults = labs(cluster.lab).default_parameters(cluster.lab, spec["port"], spec["backend"])
+    defaults = labs(lab).default_parameters(lab, spec["port"], spec["backend"])
     if source.backend != spec["backend"]:
         return defaults
     return {name: value for name, value in source.parameters.items() if name in defaults}

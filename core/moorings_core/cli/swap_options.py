@@ -9,6 +9,7 @@ from typing import Any
 import click
 
 from .cluster_options import Verb
+from .option_types import Seconds
 
 MAX_SECONDS = 7 * 86400
 MAX_DEPTH = 16
@@ -33,7 +34,7 @@ def checked_seconds(context: click.Context, parameter: click.Parameter, seconds:
 
 def timeout_option(default: float, meaning: str = "seconds after which an unfinished swap is rolled back") -> Callable[[Verb], Verb]:
     """Return the option --timeout."""
-    return click.option("--timeout", default=default, show_default=True, callback=checked_seconds, help=meaning)
+    return click.option("--timeout", type=Seconds(), default=default, show_default=True, callback=checked_seconds, help=meaning)
 
 
 def parameter_patch(given: Sequence[str]) -> dict[str, Any]:

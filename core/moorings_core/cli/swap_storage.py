@@ -51,9 +51,9 @@ def storage(storage_class: str, backend: str, cluster: ChosenCluster, review: Re
     async def work(client: HttpClient) -> None:
         spec = await class_swap.swap_spec(client, storage_class, backend, parameters, options)
         spec["timeoutSeconds"] = flags["timeout"]
-        if not cluster.hosts_kubeconfig():
-            spec["parameters"] = await labs(cluster.lab).prepare_storage(cluster.lab, backend, spec["parameters"], dry_run=review.dry_run)
-        if await accepts_swap(client, spec, review):
+        if lab := cluster.lab_name():
+            spec["parameters"] = await labs(lab).prepare_storage(lab, backend, spec["parameters"], dry_run=review.dry_run)
+        if await accepts_swap(client, spec, review, lab):
             await class_swap.swap_class(client, spec, review.report, wait=flags["wait"])
 
     with ended_by_signals():

@@ -2,20 +2,21 @@
 
 from __future__ import annotations
 
+import json
 import shlex
-from pathlib import Path
 
 import click
 
 from moorings_core.client.http import HttpClient
-from moorings_core.operations.admin_client import with_client
 from moorings_core.operations.nodes import join_tokens
 from moorings_core.terminal.output import table
-from moorings_core.values.durations import seconds_of
+from moorings_core.terminal.plans import Method, PlanStep
+from moorings_core.values.durations import flag_seconds, with_unit
 
-from .admin_connection import KUBECONFIG
+from .admin_connection import with_server
+from .cluster_options import LAB_ARGUMENT, ChosenCluster
 from .node_name import node_name
-from .options import DRY_RUN
+from .options import TABLE_OUTPUT, with_dry_run
 
 MAX_TTL = 30 * 86400
 
@@ -29,16 +30,17 @@ def command() -> None:
 
 
 @command.command()
-@click.option("--ttl", default="1h", show_default=True, help="how long the token is valid, at most 30d")
+@click.option("--ttl", metavar="DURATION", default="1h", show_default=True, help="how long the token is valid, at most 30d")
 @click.option("--node", help="the only node that may use the token; required to replace an existing node")
-@KUBECONFIG
+@LAB_ARGUMENT
+@with_server
 @click.pass_context
-def create(context: click.Context, ttl: str, node: str | None, kubeconfig: Path) -> None:
+def create(context: click.Context, ttl: str, node: str | None, cluster: ChosenCluster) -> None:
     """Create a token for one node and print it. The command to run on that node is printed to standard error.
 
     Example: moorings token create --ttl 15m
     """
-    seconds = seconds_of(ttl) or 0
+    seconds = flag_seconds(ttl) or 0
     if not 1 <= seconds <= MAX_TTL:
         raise click.UsageError(f"--ttl {ttl}: expected a duration such as 15m, 2h or 7d, of at most 30d")
     name = "" if node is None else node_name(context, create.params[1], node)
@@ -47,32 +49,42 @@ def create(context: click.Context, ttl: str, node: str | None, kubeconfig: Path)
         token = await join_tokens.create(client, seconds, name)
         click.echo(".".join(token))
         words = ["moorings", "install", "agent", "--join", client.credentials.server, *(("--node-name", name) if name else ())]
-        click.echo(f"Valid for one node and {ttl}. On the node: {shlex.join(words)} --token TOKEN", err=True)
+        click.echo(f"Valid for one node and {with_unit(ttl)}. On the node: {shlex.join(words)} --token TOKEN", err=True)
 
-    with_client(kubeconfig, work)
+    cluster.announce()
+    cluster.run(work)
 
 
 @command.command("list")
-@KUBECONFIG
-def list_(kubeconfig: Path) -> None:
+@LAB_ARGUMENT
+@with_server
+@TABLE_OUTPUT
+def list_(cluster: ChosenCluster, output: str) -> None:
     """List the tokens, without their secrets."""
     rows = [("ID", "EXPIRES", "USED", "NODE")]
-    for token in with_client(kubeconfig, join_tokens.list_tokens):
-        expires = f"{token.expires:%Y-%m-%dT%H:%M:%SZ}" if token.expires else "never"
-        rows.append((token.identity, expires, "yes" if token.is_used else "no", token.node or "any"))
-    table(rows)
+    entries = []
+    for token in cluster.run(join_tokens.list_tokens):
+        expires = f"{token.expires:%Y-%m-%dT%H:%M:%SZ}" if token.expires else None
+        rows.append((token.identity, expires or "never", "yes" if token.is_used else "no", token.node or "any"))
+        entries.append({"id": token.identity, "expires": expires, "used": token.is_used, "node": token.node})
+    if output == "json":
+        click.echo(json.dumps({"tokens": entries}, indent=2))
+    else:
+        table(rows)
 
 
 @command.command()
 @click.argument("token", metavar="ID")
-@KUBECONFIG
-@DRY_RUN
-def delete(token: str, kubeconfig: Path, dry_run: bool = False) -> None:
+@LAB_ARGUMENT
+@with_server
+@with_dry_run
+def delete(token: str, cluster: ChosenCluster, dry_run: bool = False, output: str = "text") -> None:
     """Delete a token. A node that has already joined with it stays in the cluster.
 
     Example: moorings token delete k3x9ab
     """
     identity = token.strip().lower().partition(".")[0]
-    with_client(kubeconfig, lambda client: join_tokens.delete(client, identity, dry_run=dry_run))
+    preview = cluster.announce(dry_run=dry_run, output=output)
+    cluster.run(lambda client: join_tokens.delete(client, identity, dry_run=dry_run))
     if dry_run:
-        click.echo(f"would delete the token {identity}")
+        preview.show(PlanStep(f"token {identity}", "no node can join with it", Method.DELETE))

@@ -11,8 +11,9 @@ from moorings_core.config.installation import Flags
 from moorings_core.operations.errors import BadArgument
 from moorings_core.operations.uninstall import installed
 from moorings_core.operations.uninstall.stages import Uninstallation
+from moorings_core.terminal.plan_review import announce_host
 
-from .options import DRY_RUN
+from .options import with_dry_run
 
 PLACES = ("--data", "--credentials", "--root", "--kubelet-dir", "--run", "--containerd-socket", "--cgroup")
 
@@ -20,9 +21,9 @@ PLACES = ("--data", "--credentials", "--root", "--kubelet-dir", "--run", "--cont
 @click.command()
 @click.option("--yes", is_flag=True, help="do not ask for confirmation")
 @click.option("--delete-data", is_flag=True, help="also delete the volumes in the agent's directory, and the audit log")
-@DRY_RUN
+@with_dry_run
 @click.argument("more", nargs=-1, metavar="[-- FLAGS]", type=click.UNPROCESSED)
-def command(yes: bool, delete_data: bool, dry_run: bool, more: tuple[str, ...]) -> None:
+def command(yes: bool, delete_data: bool, dry_run: bool, output: str, more: tuple[str, ...]) -> None:
     """Remove the server and the agent from this host, with their pods, network, keys and the server's store. Volumes are kept.
 
     FLAGS, such as --data and --root, name the directories of the server and the agent. They are needed only without a systemd unit.
@@ -37,12 +38,11 @@ def command(yes: bool, delete_data: bool, dry_run: bool, more: tuple[str, ...]) 
     host = installed.read(flags)
     work = Uninstallation.of(host, delete_data=delete_data)
     steps = work.preview()
-    if not steps:
-        click.echo("moorings is not installed on this host")
-        return
-    if dry_run or not yes:
-        click.echo("\n".join(f"would {step}" for step in steps))
-    if dry_run:
+    shows_plan = dry_run or not yes or not steps
+    preview = announce_host(dry_run=shows_plan, output=output)
+    if shows_plan:
+        preview.show(*steps, unchanged="moorings is not installed on this host")
+    if dry_run or not steps:
         return
     if not yes:
         _confirm(has_server=host.has_server)

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import click
 
-from moorings_core.operations.admin_client import with_client
 from moorings_core.operations.status.upgrade_plan import upgrade_plan
 
-from .admin_connection import KUBECONFIG
+from .admin_connection import with_server
 from .cluster import report
+from .cluster_options import LAB_ARGUMENT, ChosenCluster
 from .host_options import DATA
 from .options import TEXT_OUTPUT
 
@@ -22,14 +22,15 @@ def command() -> None:
 
 
 @command.command()
-@KUBECONFIG
+@LAB_ARGUMENT
+@with_server
 @DATA
 @TEXT_OUTPUT
-def plan(kubeconfig: Path, data: Path, output: str) -> None:
+def plan(cluster: ChosenCluster, data: Path, output: str) -> None:
     """Show what an upgrade would change and what blocks it. The exit code is 1 if anything blocks it.
 
     Run it on a server after installing the new package and before restarting anything.
 
     Example: moorings upgrade plan
     """
-    report(with_client(kubeconfig, partial(upgrade_plan, data)), output)
+    report(cluster.run(partial(upgrade_plan, data)), output)

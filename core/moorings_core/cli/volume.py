@@ -9,7 +9,8 @@ from click.core import ParameterSource
 
 from .cluster_options import ChosenCluster, with_cluster, with_cluster_options
 from .move_options import FORCE, KEEP, NO_WAIT, TRUST_TRACKING, given
-from .options import DRY_RUN, OUTPUT
+from .option_types import Seconds
+from .options import OUTPUT, with_dry_run
 from .volume_backups import VERBS as BACKUP_VERBS
 from .volume_options import ANY_SECTOR_SIZE, MODES, NAMESPACE, claim_key, valid_size
 
@@ -42,9 +43,9 @@ for verb in BACKUP_VERBS:
 @TRUST_TRACKING
 @ANY_SECTOR_SIZE
 @FORCE
-@DRY_RUN
+@with_dry_run
 @NO_WAIT
-def move(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, wait: bool, **options: Any) -> None:
+def move(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, output: str, wait: bool, **options: Any) -> None:
     """Move a claim's data to a new volume. The claim is kept, and its pods are paused once for the final comparison.
 
     Example: moorings volume move data-db-0 --class fast
@@ -53,7 +54,8 @@ def move(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, wait
 
     spec = given(storageClassName=options["storage_class"], size=options["size"], accessModes=list(options["modes"]))
     spec |= given(nodeName=options["node"], zone=options["zone"]) | _common(options)
-    flags = {"dry_run": dry_run, "wait": wait, "any_sector_size": options["allow_sector_size_change"]}
+    preview = cluster.announce(dry_run=dry_run, output=output)
+    flags = {"dry_run": dry_run, "preview": preview, "wait": wait, "any_sector_size": options["allow_sector_size_change"]}
     cluster.run(lambda client: verbs.move(client, claim_key(claim, namespace), spec, **flags))
 
 
@@ -67,9 +69,9 @@ def move(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, wait
 @TRUST_TRACKING
 @ANY_SECTOR_SIZE
 @FORCE
-@DRY_RUN
+@with_dry_run
 @NO_WAIT
-def back(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, wait: bool, **options: Any) -> None:
+def back(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, output: str, wait: bool, **options: Any) -> None:
     """Return a claim to the volume that it had before its last move, including the data written since.
 
     Example: moorings volume back data-db-0
@@ -77,7 +79,8 @@ def back(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, wait
     from moorings_core.operations.volumes import verbs
 
     spec = given(discardChanges=options["discard"]) | _common(options)
-    flags = {"dry_run": dry_run, "wait": wait, "any_sector_size": options["allow_sector_size_change"]}
+    preview = cluster.announce(dry_run=dry_run, output=output)
+    flags = {"dry_run": dry_run, "preview": preview, "wait": wait, "any_sector_size": options["allow_sector_size_change"]}
     cluster.run(lambda client: verbs.back(client, claim_key(claim, namespace), spec, **flags))
 
 
@@ -96,13 +99,14 @@ def moves(cluster: ChosenCluster, namespace: str, output: str) -> None:
 @click.argument("claim")
 @with_cluster
 @NAMESPACE
-@DRY_RUN
-@click.option("--timeout", default=120.0, show_default=True, help="seconds to wait for the move to stop")
-def cancel(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, timeout: float) -> None:
+@with_dry_run
+@click.option("--timeout", type=Seconds(), default=120.0, show_default=True, help="how long to wait for the move to stop")
+def cancel(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, output: str, timeout: float) -> None:
     """Cancel the move of a claim. If it has not switched yet, the claim keeps its volume and the new volume is deleted."""
     from moorings_core.operations.volumes import verbs
 
-    cluster.run(lambda client: verbs.cancel(client, claim_key(claim, namespace), dry_run=dry_run, timeout=timeout))
+    preview = cluster.announce(dry_run=dry_run, output=output)
+    cluster.run(lambda client: verbs.cancel(client, claim_key(claim, namespace), dry_run=dry_run, timeout=timeout, preview=preview))
 
 
 @volume.command()
@@ -117,8 +121,8 @@ def cancel(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, ti
     help="select all claims: in the namespace given by -n, or in all namespaces without -n",
 )
 @click.option("-A", "--all-namespaces", is_flag=True, allow_from_autoenv=False, help="with --all: in all namespaces")
-@DRY_RUN
-@click.option("--timeout", default=120.0, show_default=True, help="seconds to wait for each deletion")
+@with_dry_run
+@click.option("--timeout", type=Seconds(), default=120.0, show_default=True, help="how long to wait for each deletion")
 def forget(
     claim: str | None,
     cluster: ChosenCluster,
@@ -127,6 +131,7 @@ def forget(
     timeout: float,
     all_namespaces: bool,
     dry_run: bool,
+    output: str,
 ) -> None:
     """Release the old volumes of a moved claim. They are deleted unless their reclaim policy is Retain.
 
@@ -143,7 +148,8 @@ def forget(
         raise click.UsageError("-n is empty: name a namespace, or give --all -A for all of them")
     key = None if claim is None else claim_key(claim, namespace)
     scope = namespace if is_scoped else ""
-    cluster.run(lambda client: verbs.forget(client, key, timeout, namespace=scope, dry_run=dry_run))
+    preview = cluster.announce(dry_run=dry_run, output=output)
+    cluster.run(lambda client: verbs.forget(client, key, timeout, namespace=scope, dry_run=dry_run, preview=preview))
 
 
 def _common(options: dict[str, Any]) -> dict[str, Any]:

@@ -11,7 +11,7 @@ import click
 
 from .cluster_options import ChosenCluster, Verb, with_cluster
 from .move_options import given
-from .options import DRY_RUN, OUTPUT
+from .options import OUTPUT, with_dry_run
 from .volume_options import ANY_SECTOR_SIZE, MODES, NAMESPACE, claim_key, valid_size
 
 PERIODS = {"last": "backups", "hourly": "hours", "daily": "days", "weekly": "weeks", "monthly": "months", "yearly": "years"}
@@ -100,6 +100,7 @@ def backup(claim: str, cluster: ChosenCluster, namespace: str, wait: bool, **opt
     spec = given(live=options["live"], trustTimestamps=options["trust_timestamps"])
     spec |= given(schedule=options["schedule"], timeZone=options["time_zone"], keep=keep or None)
     key = claim_key(claim, namespace)
+    cluster.announce()
     cluster.run(lambda client: backups.back_up(client, key, options["address"], spec, wait=wait))
 
 
@@ -148,6 +149,7 @@ def restore(backup_id: str, cluster: ChosenCluster, namespace: str, wait: bool, 
     spec |= given(accessModes=list(options["modes"]), nodeName=options["node"], zone=options["zone"])
     spec |= given(privileged=options["privileged"], allowSectorSizeChange=options["allow_sector_size_change"])
     source = backups.Source(claim_key("any", options["from_namespace"] or namespace).namespace, options["address"], options["node"] or "")
+    cluster.announce()
     cluster.run(lambda client: backups.restore(client, source, backup_id, namespace, spec, wait=wait))
 
 
@@ -157,8 +159,8 @@ def restore(backup_id: str, cluster: ChosenCluster, namespace: str, wait: bool, 
 @NAMESPACE
 @FROM
 @READING_NODE
-@DRY_RUN
-def delete_backup(backup_id: str, cluster: ChosenCluster, namespace: str, node: str, dry_run: bool, **options: Any) -> None:
+@with_dry_run
+def delete_backup(backup_id: str, cluster: ChosenCluster, namespace: str, node: str, dry_run: bool, output: str, **options: Any) -> None:
     """Delete a backup from its repository, with the data that no other backup needs.
 
     Example: moorings volume delete-backup 3fa1c2d9
@@ -166,7 +168,8 @@ def delete_backup(backup_id: str, cluster: ChosenCluster, namespace: str, node: 
     from moorings_core.operations.volumes import backups
 
     source = backups.Source(claim_key("any", namespace).namespace, options["address"], node)
-    cluster.run(lambda client: backups.delete(client, source, backup_id, dry_run=dry_run))
+    preview = cluster.announce(dry_run=dry_run, output=output)
+    cluster.run(lambda client: backups.delete(client, source, backup_id, dry_run=dry_run, preview=preview))
 
 
 VERBS = (backup, list_backups, restore, delete_backup)

@@ -15,14 +15,15 @@ from moorings_core.capacity import manifests, profiles, snapshot, what_if_report
 from moorings_core.capacity.scenario import Answer, Scenario, answer
 from moorings_core.capacity.served_kinds import require_served
 from moorings_core.client.http import HttpClient
-from moorings_core.config.kubeconfig_choice import kubeconfig_of
 from moorings_core.limits import MAX_PLANNED_PODS
-from moorings_core.operations.admin_client import with_client
 from moorings_core.scheduler.offline import OfflineScheduler
 
-from .capacity_options import OUTPUT, SCHEDULER_CONFIG, SEED, SVG
+from .capacity_options import SCHEDULER_CONFIG, SEED, SVG
+from .cluster_options import LAB_ARGUMENT, ChosenCluster, Default, choosing_cluster
+from .options import TEXT_OUTPUT
 
 DOES_NOT_FIT = 5
+NAME = click.option("--name", envvar=["MOORINGS_LAB_NAME", "MOORINGS_WHAT_IF_LAB"], metavar="LAB", help="the lab")
 
 
 @click.command()
@@ -41,15 +42,11 @@ DOES_NOT_FIT = 5
     help="simulate adding nodes; the keys are like, label, taint, or a resource such as cpu",
 )
 @click.option("-n", "--namespace", help="the namespace for manifests that name none; default: the kubeconfig's namespace")
-@click.option("--name", "lab", envvar="MOORINGS_LAB_NAME", metavar="LAB", help="use this lab instead of the kubeconfig")
-@click.option(
-    "--kubeconfig",
-    type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="the cluster's kubeconfig; default: $KUBECONFIG or ~/.kube/config",
-)
+@LAB_ARGUMENT
+@choosing_cluster(Default.USER_KUBECONFIG, name=NAME)
 @SCHEDULER_CONFIG
 @SEED
-@OUTPUT
+@TEXT_OUTPUT
 @SVG
 def command(
     files: Sequence[Path],
@@ -58,8 +55,7 @@ def command(
     remove_nodes: Sequence[str],
     add_nodes: Sequence[str],
     namespace: str | None,
-    lab: str | None,
-    kubeconfig: Path | None,
+    cluster: ChosenCluster,
     scheduler_config: str | None,
     seed: int,
     output: str,
@@ -76,7 +72,7 @@ def command(
     if replicas is not None and not files:
         raise click.UsageError("--replicas needs --add")
     scenario = Scenario([each for file in files for each in manifests.read(file)], replicas, drain, remove_nodes, add_nodes, seed=seed)
-    found = with_client(kubeconfig_of(lab, kubeconfig), lambda client: _ask(client, scenario, namespace, scheduler_config))
+    found = cluster.run(lambda client: _ask(client, scenario, namespace, scheduler_config))
     report = what_if_report.document(found)
     click.echo(json.dumps(report, indent=2) if output == "json" else what_if_report.text(report))
     if svg:

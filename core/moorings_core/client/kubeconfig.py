@@ -70,6 +70,11 @@ def files_of(path: Path) -> list[Path]:
     return [file for file in candidates if os.path.exists(file)]
 
 
+def has_current_context(path: Path) -> bool:
+    """Whether a file, or any file of a list, exists and sets a current context. Raises KubeconfigError."""
+    return any(_read(file).get("current-context") for file in files_of(path))
+
+
 def load(path: str | Path, context: str = "") -> Credentials:
     """Read a kubeconfig's context (default: the current one). Raises KubeconfigError.
 

@@ -1,4 +1,4 @@
-"""The kubeconfig that a backend's verb uses. Labs provide theirs by the entry point group moorings.kubeconfig."""
+"""The labs and the server of this machine, among which commands choose. Labs come by the entry point group moorings.kubeconfig."""
 
 from __future__ import annotations
 
@@ -25,6 +25,18 @@ class Labs(Protocol):
 
     def names(self) -> list[str]:
         """Return the names of this machine's labs."""
+
+    def resolve(self, name: str | None) -> str:
+        """Return the name of a lab; None means the default one."""
+
+    def lab_of(self, kubeconfig: Path) -> str | None:
+        """Return the lab that a kubeconfig's current context leads to, if any."""
+
+    def has_lab_for(self, declared: str) -> bool:
+        """Whether the lab of a cluster file with this metadata.name exists."""
+
+    def cluster_name(self, lab: str) -> str:
+        """Return the metadata.name of a lab's cluster file."""
 
     def kubeconfig(self, lab: str | None) -> Path:
         """Return the administrator's kubeconfig of a lab; None means the default one."""
@@ -60,14 +72,9 @@ def bundled_cluster_files() -> dict[str, Path]:
     return labs(None).topologies() if "lab" in installed("kubeconfig") else {}
 
 
-def kubeconfig_of(lab: str | None, given: Path | None) -> Path:
-    """Return the kubeconfig of a verb's cluster: the one given, a lab's, the user's own, or this server's. Raises MooringsError."""
-    if given is not None:
-        return given
-    if lab is None:
-        own = Path(os.environ.get("KUBECONFIG") or "~/.kube/config").expanduser()
-        return own if os.environ.get("KUBECONFIG") or own.exists() else server_kubeconfig() or own
-    return labs(lab).kubeconfig(lab)
+def lab_of(kubeconfig: Path) -> str | None:
+    """Return the lab that a kubeconfig's current context leads to, if any."""
+    return labs(None).lab_of(kubeconfig) if "lab" in installed("kubeconfig") else None
 
 
 def server_kubeconfig() -> Path | None:

@@ -25,10 +25,15 @@ class NoKubeconfig(MooringsError):
     exit_code = 2
 
 
-def with_client(kubeconfig: Path, work: Callable[[HttpClient], Awaitable[T]]) -> T:
-    """Return what work returns. Raises NoKubeconfig, KubeconfigError, and what it raises."""
+def require_kubeconfig(kubeconfig: Path) -> None:
+    """Raise NoKubeconfig if neither the file nor any file of the list exists."""
     if not files_of(kubeconfig):
         raise NoKubeconfig(f"{kubeconfig} does not exist: run this on a server, or give --kubeconfig")
+
+
+def with_client(kubeconfig: Path, work: Callable[[HttpClient], Awaitable[T]]) -> T:
+    """Return what work returns. Raises NoKubeconfig, KubeconfigError, and what it raises."""
+    require_kubeconfig(kubeconfig)
     return asyncio.run(connected(kubeconfig, work))
 
 

@@ -27,13 +27,13 @@ from .swapping import SwapProgress
 NODE_PORTS = ("network", "services", "dns")
 
 
-async def accepts_swap(client: HttpClient, spec: Spec, review: Review) -> bool:
+async def accepts_swap(client: HttpClient, spec: Spec, review: Review, lab: str | None = None) -> bool:
     """Show the plan of one swap, and return whether to carry it out. Raises SwapRefused, SwapTimeout, PlanRefused, ApiError."""
     text = await read_file(client)
     # The swap makes the same checks itself. They are worth their time twice only before a question, and never behind a queue.
     checked = review.dry_run or (review.asks and not await _has_queue(client, spec))
     step = await plan_swap(client, spec, text, checked=checked)
-    plan = Plan(f"cluster {config_of(text).name}", [step], client.credentials.server)
+    plan = Plan(f"lab {lab}" if lab else f"cluster {config_of(text).name}", [step], client.credentials.server)
     if not review.dry_run and review.output == "text":
         review = replace(review, write=say)  # scripts read the result from the standard output
     if step.obstacles and not checked and await _has_queue(client, spec):

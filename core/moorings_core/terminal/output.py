@@ -31,3 +31,8 @@ def aligned(rows: Sequence[Sequence[str]]) -> list[str]:
     """Return the lines of a table."""
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     return ["  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
+
+
+def printable(line: str) -> str:
+    """Replace control characters. Values come from files and objects, and an escape sequence in one could hide other output."""
+    return line if line.isprintable() else "".join(char if char.isprintable() else "?" for char in line)

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 
 from moorings_core.ports.objects import Object
 
+from .output import printable
 from .plans import Method, Plan, PlanStep
 
 LINE_WIDTH = 120
@@ -28,7 +29,7 @@ def plan_text(plan: Plan) -> str:
         else:
             lines.append(row.rstrip())
             lines += [f"    {detail}" for detail in details]
-    return "\n".join(map(_printable, lines))
+    return "\n".join(map(printable, lines))
 
 
 def plan_json(plan: Plan) -> Object:
@@ -63,8 +64,3 @@ def _details(step: PlanStep) -> list[str]:
 
 def _width(cells: Iterable[str]) -> int:
     return max((len(cell) for cell in cells if len(cell) <= COLUMN_WIDTH), default=0)
-
-
-def _printable(line: str) -> str:
-    """Values come from files and objects, and an escape sequence in one could hide a loss."""
-    return line if line.isprintable() else "".join(char if char.isprintable() else "?" for char in line)

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import json
+import os
 import signal
 import sys
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
+from .output import printable
 from .plan_output import plan_json, plan_text
-from .plans import Plan, PlanRefused
+from .plans import Plan, PlanRefused, PlanStep
 from .progress import say
 
 PRINT = partial(print, flush=True)
@@ -58,6 +60,34 @@ class Review:
             say(plan_text(plan))
         if ask("Continue with these losses? [y/N]").lower() not in ("y", "yes"):
             raise PlanRefused(f"the plan was declined; {outcome}")
+
+
+@dataclass(frozen=True, slots=True)
+class Preview:
+    """Prints the dry run of a command that otherwise shows no plan and asks no question."""
+
+    target: str = "cluster"
+    server: str = ""
+    output: str = "text"
+
+    def show(self, *steps: PlanStep, unchanged: str = "nothing changes") -> None:
+        """Print the steps as a plan. Raises MooringsError if one is refused."""
+        Review(dry_run=True, output=self.output).accepts(Plan(self.target, steps, self.server, unchanged))
+
+
+TEXT_PREVIEW = Preview()
+
+
+def announce(target: str, server: str = "", *, dry_run: bool = False, output: str = "text") -> Preview:
+    """Print what a command is about to change. In a dry run, the heading of the returned preview does that."""
+    if not dry_run:
+        say(printable(f"target: {target}, {server}" if server else f"target: {target}"))
+    return Preview(target, server, output)
+
+
+def announce_host(*, dry_run: bool = False, output: str = "text") -> Preview:
+    """As `announce`, for a command that changes the machine that it runs on."""
+    return announce(f"host {os.uname().nodename}", dry_run=dry_run, output=output)
 
 
 def is_at_terminal() -> bool:

@@ -55,3 +55,13 @@ def seconds_of(text: str) -> float | None:
     if nanoseconds < 0:
         return None
     return nanoseconds / SECOND if nanoseconds % SECOND else nanoseconds // SECOND
+
+
+def with_unit(text: str) -> str:
+    """Return a flag's duration as a setting would have it: on the command line, a plain number is seconds."""
+    return f"{text}s" if text.replace(".", "").isdecimal() else text
+
+
+def flag_seconds(text: str) -> float | None:
+    """As `seconds_of`, for a flag."""
+    return seconds_of(with_unit(text))

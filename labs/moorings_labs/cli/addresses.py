@@ -7,6 +7,7 @@ from pathlib import Path
 import click
 
 from moorings_core.cli.cluster_file_argument import ClusterFile
+from moorings_core.cli.host_options import is_given
 from moorings_core.cli.options import OUTPUT
 
 from . import lab_argument
@@ -20,7 +21,7 @@ from . import lab_argument
     type=ClusterFile(),
     help="show the addresses that `up` would assign for this cluster file, without creating a lab",
 )
-@lab_argument.with_lab_argument
+@lab_argument.with_lab
 @OUTPUT
 def addresses(file: Path | None, name: str | None, output: str) -> None:
     """Show the addresses of a lab's nodes, hosts and routers. Example: moorings addresses -f two-racks"""
@@ -34,6 +35,8 @@ def addresses(file: Path | None, name: str | None, output: str) -> None:
     from moorings_labs.topology import derivation, listing
 
     config = load_text(read(file) if file else "", str(file))
+    if file and not any(map(is_given, ("lab", "name", "kubeconfig_file", "context_name"))):
+        name = None  # as in `up`, the file goes before KUBECONFIG
     name = lab_argument.for_up(name, config.name)[0] if file else lab_argument.resolve(name)
     if file and layout.load(name) is None:
         topology = derivation.derive(preflight.choose(name, config, network.used()), config)

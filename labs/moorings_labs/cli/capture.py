@@ -38,7 +38,7 @@ BATCH = 200
 @click.option("-c", "--count", default=0, help="stop after this many packets")
 @click.option("--duration", callback=seconds, metavar="DURATION", help="stop after this time; default: run until Ctrl-C")
 @NAMESPACE
-@lab_argument.OPTION
+@lab_argument.with_lab_options
 def capture(
     target: str, words: tuple[str, ...], interface: str, file: Path | None, count: int, duration: float, namespace: str, name: str | None
 ) -> None:

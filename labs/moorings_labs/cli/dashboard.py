@@ -9,11 +9,11 @@ import click
 
 from moorings_core.terminal.signals import ended_by_signals
 
-from .lab_argument import with_lab_argument
+from .lab_argument import with_lab
 
 
 @click.command()
-@with_lab_argument
+@with_lab
 @click.option("--port", type=click.IntRange(0, 65535), default=0, help="the port on 127.0.0.1; default: a free one")
 def dashboard(name: str | None, port: int) -> None:
     """Serve a read-only live page of a lab on loopback until Ctrl-C, and print its URL. Example: moorings dashboard --port 8001"""

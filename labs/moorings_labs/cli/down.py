@@ -6,15 +6,15 @@ import asyncio
 
 import click
 
-from moorings_core.cli.options import DRY_RUN
+from moorings_core.cli.options import with_dry_run
 
 from .lab_argument import with_lab_argument
 
 
 @click.command()
 @with_lab_argument
-@DRY_RUN
-def down(name: str | None, dry_run: bool = False) -> None:
+@with_dry_run
+def down(name: str | None, dry_run: bool = False, output: str = "text") -> None:
     """Delete a lab with everything that belongs to it. Example: moorings down"""
     from moorings_labs.host import doctor
     from moorings_labs.lifecycle import lab_lifecycle
@@ -22,4 +22,6 @@ def down(name: str | None, dry_run: bool = False) -> None:
     from . import lab_argument
 
     doctor.require(doctor.NEEDED[:1])
-    asyncio.run(lab_lifecycle.down(lab_argument.resolve(name), dry_run=dry_run))
+    lab = lab_argument.resolve(name)
+    preview = lab_argument.announce_lab(lab, dry_run=dry_run, output=output)
+    asyncio.run(lab_lifecycle.down(lab, dry_run=dry_run, preview=preview))

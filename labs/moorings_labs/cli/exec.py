@@ -6,7 +6,7 @@ import click
 
 from moorings_core.terminal.signals import become_inside
 
-from .lab_argument import NODE, OPTION
+from .lab_argument import NODE, with_lab_options
 
 TERMINAL = ("-i", "-t", "-it", "-ti")
 """Flags with which docker and kubectl allocate a terminal; accepted and ignored: the command always has the user's own"""
@@ -15,7 +15,7 @@ TERMINAL = ("-i", "-t", "-it", "-ti")
 @click.command(context_settings={"ignore_unknown_options": True})
 @NODE
 @click.argument("command", nargs=-1, required=True)
-@OPTION
+@with_lab_options
 def exec_(node_name: str, command: tuple[str, ...], name: str | None) -> None:
     """Run a command inside a node, host, router or switch, and exit with its exit code. Example: moorings exec node-1 -- ip route"""
     from moorings_core.ports.topology import MAIN_SWITCH

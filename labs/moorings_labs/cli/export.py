@@ -8,9 +8,10 @@ from pathlib import Path
 
 import click
 
-from moorings_core.cli.options import DRY_RUN
+from moorings_core.cli.options import with_dry_run
+from moorings_core.terminal.plans import Method, PlanStep
 
-from .lab_argument import with_lab_argument
+from .lab_argument import with_lab, with_lab_argument
 
 
 @click.group()
@@ -20,9 +21,9 @@ def export() -> None:
 
 @export.command()
 @click.argument("directory", required=False, type=click.Path(file_okay=False, path_type=Path))
-@with_lab_argument
-@DRY_RUN
-def logs(directory: Path | None, name: str | None, dry_run: bool = False) -> None:
+@with_lab
+@with_dry_run
+def logs(directory: Path | None, name: str | None, dry_run: bool = False, output: str = "text") -> None:
     """Write a lab's logs, objects, routes, rules, captures and timeline to a directory; print its path.
 
     The values of Secrets are left out; logs and captures are not redacted. Example: moorings export logs ./logs
@@ -36,8 +37,10 @@ def logs(directory: Path | None, name: str | None, dry_run: bool = False) -> Non
     from . import lab_argument
 
     lab = find_lab(lab_argument.resolve(name))
+    preview = lab_argument.announce_lab(lab.state.name, dry_run=dry_run, output=output)
     if dry_run:
-        say(exporting.preview(directory) if directory else "would write to a new temporary directory")
+        change = exporting.preview(directory) if directory else "write to a new temporary directory"
+        preview.show(PlanStep("logs", change, Method.CREATE))
         return
     target = directory or Path(tempfile.mkdtemp(prefix=f"moorings-{lab.state.name}-"))
     for problem in asyncio.run(exporting.logs(lab, target)):
@@ -50,8 +53,8 @@ def logs(directory: Path | None, name: str | None, dry_run: bool = False) -> Non
 @click.option(
     "--kubeconfig", type=click.Path(dir_okay=False, path_type=Path), help="add the context to this file; default: your kubeconfig"
 )
-@DRY_RUN
-def kubeconfig(name: str | None, kubeconfig: Path | None, dry_run: bool = False) -> None:
+@with_dry_run
+def kubeconfig(name: str | None, kubeconfig: Path | None, dry_run: bool = False, output: str = "text") -> None:
     """Add a lab's context to your kubeconfig and make it the current one, as `up` does. Example: moorings export kubeconfig demo"""
     from moorings_labs.access import kubeconfig_contexts
     from moorings_labs.lab import find_lab
@@ -59,12 +62,13 @@ def kubeconfig(name: str | None, kubeconfig: Path | None, dry_run: bool = False)
     from . import lab_argument
 
     lab = find_lab(lab_argument.resolve(name))
+    preview = lab_argument.announce_lab(lab.state.name, dry_run=dry_run, output=output)
     places = kubeconfig_contexts.places(kubeconfig, os.environ)
     if dry_run:
-        for place in places:
-            click.echo(f"would write the context {kubeconfig_contexts.name_of(lab.state.name)} to {place.path}", err=True)
+        context = f"context {kubeconfig_contexts.name_of(lab.state.name)}"
+        preview.show(*(PlanStep(place.path, context, Method.CREATE) for place in places))
         return
     problems = kubeconfig_contexts.add(lab.layout, places, switch=True)
     kubeconfig_contexts.say_added(lab.layout, places, problems)
     if problems:
-        raise click.exceptions.Exit(1)
+        raise SystemExit(1)

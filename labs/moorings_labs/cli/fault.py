@@ -8,10 +8,12 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
-from moorings_core.cli.options import DRY_RUN, OUTPUT, WAIT
+from moorings_core.cli.option_types import ChoiceWithSynonyms, Percent, WholePercent, WholeSeconds
+from moorings_core.cli.options import OUTPUT, WAIT, with_dry_run
+from moorings_core.values.durations import with_unit
 
 from .instrument_options import parse_seconds
-from .lab_argument import OPTION, complete_nodes, node_of, one_of, resolve, with_lab_argument
+from .lab_argument import announce_lab, complete_nodes, node_of, one_of, resolve, with_lab, with_lab_options
 
 if TYPE_CHECKING:
     from moorings_labs.lab import Lab
@@ -49,6 +51,10 @@ def _seconds(context: click.Context, parameter: click.Parameter, text: str | Non
     return seconds
 
 
+def _with_unit(context: click.Context, parameter: click.Parameter, text: str | None) -> str | None:
+    return text and with_unit(text)
+
+
 def _kind(verb: Callable[..., None]) -> click.Command:
     """Make a verb with the arguments of every kind."""
     for parameter in (
@@ -59,7 +65,7 @@ def _kind(verb: Callable[..., None]) -> click.Command:
             "--duration", callback=_seconds, help="heal the fault after this time, such as 30s; default: wait for `moorings fault heal`"
         ),
         click.option("-n", "--namespace", default="default", show_default=True, help="the namespace of the target pods"),
-        OPTION,
+        with_lab_options,
         click.argument("node_name", metavar="[LAB/]TARGET", shell_complete=complete_nodes),
     ):
         verb = parameter(verb)
@@ -67,7 +73,8 @@ def _kind(verb: Callable[..., None]) -> click.Command:
 
 
 def _component(*names: str, required: bool = False) -> Callable[[F], F]:
-    choice = click.Choice(names, case_sensitive=False)
+    choice = ChoiceWithSynonyms(*names, services="proxy")
+    choice.case_sensitive = False
     return click.option("--component", type=choice, required=required, help="affect only this component of the agent")
 
 
@@ -99,6 +106,7 @@ def _inject(
             raise click.UsageError(f"give --component or --{other.replace('_', '-')}, not both")
     options = Options(**{option: value for option, value in values.items() if value is not None})
     lab, target = _target(node_name, name, is_of_cloud=kind in cloud.KINDS)
+    announce_lab(lab.state.name)
     record = injection.inject(lab, Request(kind, target, options, namespace, duration, owner or 0))
     click.echo(record.id)
     if caveat := listing.caveat(lab, record):
@@ -139,7 +147,7 @@ def partition(**arguments: Any) -> None:
 @ONE_WAY
 @click.option(
     "--percent",
-    type=click.FloatRange(0.0001, 100),
+    type=Percent(0.0001, 100),
     default=20,
     show_default=True,
     help="the percentage of packets to drop in each direction",
@@ -159,8 +167,8 @@ def link_down(**arguments: Any) -> None:
 
 
 @_kind
-@click.option("--delay", default="100ms", show_default=True, help="the delay to add in each direction")
-@click.option("--jitter", help="how much the delay varies, such as 5ms")
+@click.option("--delay", callback=_with_unit, default="100ms", show_default=True, help="the delay to add in each direction")
+@click.option("--jitter", callback=_with_unit, help="how much the delay varies, such as 5ms")
 @ONE_WAY
 def delay(**arguments: Any) -> None:
     """Delay packets. Example: moorings fault delay app=db --delay 20ms --jitter 5ms"""
@@ -210,7 +218,7 @@ def slow_disk(**arguments: Any) -> None:
 @_kind
 @click.option(
     "--seconds",
-    type=click.IntRange(-MAX_SKEW_SECONDS, MAX_SKEW_SECONDS),
+    type=WholeSeconds(-MAX_SKEW_SECONDS, MAX_SKEW_SECONDS),
     default=90,
     show_default=True,
     help="the offset in seconds; a negative value sets the clock back",
@@ -230,8 +238,8 @@ def memory(**arguments: Any) -> None:
 @_kind
 @click.option("--program", type=PROGRAMS, required=True, help="the program that owns the file")
 @click.option("--file", required=True, help="the file's path, relative to the node's directory")
-@DRY_RUN
-def truncate(dry_run: bool = False, **arguments: Any) -> None:
+@with_dry_run
+def truncate(dry_run: bool = False, output: str = "text", **arguments: Any) -> None:
     """Permanently truncate a state file to half its size, and kill its program.
 
     Example: moorings fault truncate node-1 --program agent --file agent/cni/attachments.journal
@@ -239,20 +247,24 @@ def truncate(dry_run: bool = False, **arguments: Any) -> None:
     from moorings_labs.faults import processes
 
     if dry_run:
-        processes.truncate(*_target(arguments["node_name"], arguments["name"]), arguments["program"], arguments["file"], dry_run=True)
+        lab, node = _target(arguments["node_name"], arguments["name"])
+        preview = announce_lab(lab.state.name, dry_run=True, output=output)
+        processes.truncate(lab, node, arguments["program"], arguments["file"], dry_run=True, preview=preview)
     else:
         _inject("truncate", **arguments)
 
 
 @_kind
 @_component("cni", "csi", "proxy", required=True)
-@DRY_RUN
-def flush(dry_run: bool = False, **arguments: Any) -> None:
+@with_dry_run
+def flush(dry_run: bool = False, output: str = "text", **arguments: Any) -> None:
     """Delete a component's nftables tables and unix sockets. Example: moorings fault flush node-1 --component proxy"""
     from moorings_labs.faults import flushing
 
     if dry_run:
-        flushing.flush(*_target(arguments["node_name"], arguments["name"]), arguments["component"], dry_run=True)
+        lab, node = _target(arguments["node_name"], arguments["name"])
+        preview = announce_lab(lab.state.name, dry_run=True, output=output)
+        flushing.flush(lab, node, arguments["component"], dry_run=True, preview=preview)
     else:
         _inject("flush", **arguments)
 
@@ -282,14 +294,14 @@ def deny(**arguments: Any) -> None:
 
 
 @_kind
-@click.option("--percent", type=click.IntRange(1, 100), default=50, show_default=True, help="the percentage of API calls to refuse")
+@click.option("--percent", type=WholePercent(1, 100), default=50, show_default=True, help="the percentage of API calls to refuse")
 def throttle(**arguments: Any) -> None:
     """Fail API calls to the lab's cloud with rate limit errors. Example: moorings fault throttle api --percent 80"""
     _inject("throttle", **arguments)
 
 
 @fault.command("list")
-@with_lab_argument
+@with_lab
 @click.option("-a", "--all", "with_ended", is_flag=True, help="also list faults that have ended")
 @OUTPUT
 def list_(name: str | None, with_ended: bool, output: str) -> None:
@@ -315,7 +327,7 @@ def list_(name: str | None, with_ended: bool, output: str) -> None:
 
 @fault.command()
 @click.argument("node_name", metavar="[[LAB/]ID|TARGET]", default="")
-@OPTION
+@with_lab_options
 @click.option("--kind", "kinds", type=click.Choice(KINDS), multiple=True, help="heal only faults of this kind; may be repeated")
 @WAIT
 @click.option("--id", "fault_id", help="heal the fault with this ID, even if a node has the same name")
@@ -327,6 +339,7 @@ def heal(node_name: str, name: str | None, kinds: tuple[str, ...], wait: float, 
     from moorings_labs.faults import healing
 
     lab, target = _target(node_name, name)
+    announce_lab(lab.state.name)
     if fault_id is None:
         healing.heal_named(lab, target, kinds, wait)
     elif target:

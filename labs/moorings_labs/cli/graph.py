@@ -8,11 +8,11 @@ import click
 
 from moorings_core.cli.cluster_file_argument import ClusterFile
 
-from .lab_argument import with_lab_argument
+from .lab_argument import with_lab
 
 
 @click.command()
-@with_lab_argument
+@with_lab
 @click.option("-f", "--file", "file", type=ClusterFile(), help="draw this cluster file or example instead of a lab; needs no root")
 def graph(name: str | None, file: Path | None) -> None:
     """Print the topology of a lab or a cluster file as SVG. Example: moorings graph -f two-racks > racks.svg"""

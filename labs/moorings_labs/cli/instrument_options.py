@@ -7,6 +7,8 @@ import warnings
 
 import click
 
+from moorings_core.values.durations import flag_seconds
+
 NAMESPACE = click.option(
     "-n", "--namespace", default="default", show_default=True, help="the namespace of pods and Services that are named without a namespace"
 )
@@ -14,9 +16,7 @@ NAMESPACE = click.option(
 
 def parse_seconds(text: str) -> float | None:
     """Return the seconds of a duration or a bare number; None for anything else."""
-    from moorings_core.values.durations import seconds_of
-
-    return seconds_of(f"{text}s" if text.replace(".", "").isdecimal() else text)
+    return flag_seconds(text)
 
 
 def seconds(context: click.Context, parameter: click.Parameter, text: str | None) -> float:

@@ -18,6 +18,7 @@ from moorings_core.cli.cluster_options import one_of as one_of
 
 if TYPE_CHECKING:
     from moorings_core.operations.apply.site import Site
+    from moorings_core.terminal.plan_review import Preview
 
 Verb = Callable[..., Any]
 DEFAULT = "moorings"
@@ -43,18 +44,55 @@ def complete_nodes(context: click.Context, parameter: click.Parameter, incomplet
 
 
 OPTION = cluster_options.LAB_OPTION
+with_lab_options = cluster_options.with_lab_options
 ARGUMENT = cluster_options.LAB_ARGUMENT
 NODE = click.argument("node_name", metavar="[LAB/]NODE", shell_complete=complete_nodes)
 
 
 def with_lab_argument(verb: Verb) -> Verb:
-    """Give a verb its lab as `name`: from its last word or from --name, None without either."""
+    """Give a verb its lab as `name`: from its last word or from --name, None without either.
+
+    It is for the verbs that create or delete a lab or its context. `up` switches the current context, so that must not choose for them.
+    """
 
     @functools.wraps(verb)
     def called(*words: Any, name: str | None, lab: str | None, **options: Any) -> Any:
         return verb(*words, name=one_of(lab, name), **options)
 
     return ARGUMENT(OPTION(called))
+
+
+def with_lab(verb: Verb) -> Verb:
+    """Give a verb the lab that [LAB], the options or the environment choose, as `name`; None means the default lab."""
+    return ARGUMENT(with_lab_options(verb))
+
+
+def announce_lab(name: str, *, dry_run: bool = False, output: str = "text") -> Preview:
+    """Print the lab that a verb changes, or leave that to the plan of a dry run. A missing lab gets only the verb's error."""
+    from moorings_core.terminal.plan_review import Preview, announce
+    from moorings_labs import layout
+
+    return announce(f"lab {name}", dry_run=dry_run, output=output) if layout.load(name) else Preview(f"lab {name}", output=output)
+
+
+def lab_of(kubeconfig: Path) -> str | None:
+    """Return the lab that a kubeconfig's current context leads to, as far as this user can read both."""
+    from moorings_labs.access import lab_identity
+
+    return lab_identity.lab_of(kubeconfig)
+
+
+def has_lab_for(declared: str) -> bool:
+    """Whether the lab of a cluster file with this metadata.name exists."""
+    name, _ = for_up(None, declared)
+    return name in names()
+
+
+def cluster_name(lab: str) -> str:
+    """Return the metadata.name of a lab's cluster file. Raises LabError, BadName."""
+    from moorings_labs.lab import find_lab
+
+    return find_lab(resolve(lab)).config.name
 
 
 def resolve(name: str | None) -> str:

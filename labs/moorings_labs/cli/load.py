@@ -10,7 +10,7 @@ import click
 from moorings_core.cli.options import OUTPUT
 
 from . import load_requests
-from .lab_argument import OPTION, one_of
+from .lab_argument import one_of, with_lab_options
 
 if TYPE_CHECKING:
     from moorings_core.terminal.output import Row
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 @click.command()
 @click.argument("images", nargs=-1, required=True, metavar="IMAGE... | URL")
-@OPTION
+@with_lab_options
 @OUTPUT
 @load_requests.with_options
 def load(images: tuple[str, ...], name: str | None, output: str, **options: Any) -> None:
@@ -49,6 +49,8 @@ def _import_images(images: tuple[str, ...], name: str | None, output: str) -> No
     from . import image_arguments, lab_argument
 
     images, name = image_arguments.words(images, name)
-    done = asyncio.run(image_loading.load(find_lab(lab_argument.resolve(name)), images))
+    lab = find_lab(lab_argument.resolve(name))
+    lab_argument.announce_lab(lab.state.name)
+    done = asyncio.run(image_loading.load(lab, images))
     rows: list[Row] = [{"name": node, "state": "loaded" if loaded else "off"} for node, loaded in done.items()]
     show(output, {"archive": images[0], "images": list(images), "nodes": rows}, rows, ["name", "state"])

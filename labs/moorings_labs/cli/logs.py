@@ -6,12 +6,12 @@ import click
 
 from moorings_core.terminal.signals import become
 
-from .lab_argument import OPTION
+from .lab_argument import with_lab_options
 
 
 @click.command()
 @click.argument("what", metavar="[LAB/]NODE|COMPONENT")
-@OPTION
+@with_lab_options
 @click.option("-f", "--follow", is_flag=True, help="keep printing new lines")
 @click.option("--tail", default=200, show_default=True, help="the number of recent lines to show")
 def logs(what: str, name: str | None, follow: bool, tail: int) -> None:

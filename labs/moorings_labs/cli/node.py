@@ -13,7 +13,7 @@ from moorings_core.ports.losses import Waiver
 from moorings_core.terminal.plan_review import Review
 
 from . import lab_argument
-from .lab_argument import NODE, OPTION
+from .lab_argument import NODE, with_lab_options
 
 if TYPE_CHECKING:
     from moorings_core.ports.cluster import LabNode
@@ -29,6 +29,7 @@ def add_node(lab: str | None, wanted: LabNode, wait: float) -> None:
 
     doctor.require(doctor.NEEDED[:1])
     lab, name = lab_argument.node_of(wanted.name, lab)
+    lab_argument.announce_lab(lab)
     asyncio.run(add_remove_node.add(lab, replace(wanted, name=name), wait))
 
 
@@ -53,19 +54,20 @@ def remove_node(
 
 @node.command()
 @NODE
-@OPTION
+@with_lab_options
 def poweroff(node_name: str, name: str | None) -> None:
     """Power a node off abruptly: all of its processes are killed, its disk is kept. Example: moorings node poweroff node-1"""
     from moorings_labs.lab import find_lab
     from moorings_labs.lifecycle import lab_lifecycle
 
     name, node = lab_argument.node_of(node_name, name)
+    lab_argument.announce_lab(name)
     asyncio.run(lab_lifecycle.power_off(find_lab(name), node))
 
 
 @node.command()
 @NODE
-@OPTION
+@with_lab_options
 @WAIT
 def shutdown(node_name: str, name: str | None, wait: float) -> None:
     """Shut a node down gracefully: its pods end in order of priority, then it is powered off. Example: moorings node shutdown node-1"""
@@ -73,12 +75,13 @@ def shutdown(node_name: str, name: str | None, wait: float) -> None:
     from moorings_labs.lifecycle import lab_lifecycle
 
     name, node = lab_argument.node_of(node_name, name)
+    lab_argument.announce_lab(name)
     asyncio.run(lab_lifecycle.shut_down(find_lab(name), node, wait))
 
 
 @node.command()
 @NODE
-@OPTION
+@with_lab_options
 @WAIT
 def start(node_name: str, name: str | None, wait: float) -> None:
     """Start a node that is powered off, and wait until it is Ready. Example: moorings node start node-1"""
@@ -86,6 +89,7 @@ def start(node_name: str, name: str | None, wait: float) -> None:
     from moorings_labs.lifecycle import lab_lifecycle
 
     name, node = lab_argument.node_of(node_name, name)
+    lab_argument.announce_lab(name)
     asyncio.run(lab_lifecycle.start(find_lab(name), node, wait))
 
 

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     help="how long to wait for replies; 0: expect no replies",
 )
 @NAMESPACE
-@lab_argument.OPTION
+@lab_argument.with_lab_options
 @TEXT_OUTPUT
 def send(source: str, packets: tuple[str, ...], interface: str, timeout: float, namespace: str, name: str | None, output: str) -> None:
     """Send crafted packets from a node, host, router or pod, and show the replies.

@@ -8,11 +8,11 @@ import click
 
 from moorings_core.cli.options import OUTPUT
 
-from .lab_argument import with_lab_argument
+from .lab_argument import with_lab
 
 
 @click.command()
-@with_lab_argument
+@with_lab
 @OUTPUT
 def status(name: str | None, output: str) -> None:
     """Show the nodes and faults of a lab. Example: moorings status -o json"""

@@ -11,7 +11,7 @@ import click
 from moorings_core.cli.options import TEXT_OUTPUT
 
 from .instrument_options import NAMESPACE, seconds
-from .lab_argument import OPTION, Verb, resolve
+from .lab_argument import Verb, resolve, with_lab_options
 
 
 def _probe_options(verb: Verb) -> Verb:
@@ -28,7 +28,7 @@ def _probe_options(verb: Verb) -> Verb:
         ),
         NAMESPACE,
         TEXT_OUTPUT,
-        OPTION,
+        with_lab_options,
     )
     for option in reversed(options):
         verb = option(verb)

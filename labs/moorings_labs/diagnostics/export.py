@@ -82,7 +82,7 @@ async def logs(lab: Lab, target: Path, failure: Failure | None = None) -> list[s
 def preview(target: Path) -> str:
     """Describe what an export would do to a directory. Raises NotExported."""
     _require_free(target)
-    return f"would {'overwrite the export in' if (target / 'status.json').exists() else 'write to'} {target.absolute()}"
+    return f"{'overwrite the export in' if (target / 'status.json').exists() else 'write to'} {target.absolute()}"
 
 
 def _require_free(target: Path) -> None:

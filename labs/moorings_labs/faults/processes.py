@@ -9,7 +9,9 @@ from pathlib import Path
 from typing import TypeVar
 
 from moorings_core.polling import poll
-from moorings_core.terminal.progress import say
+from moorings_core.ports.losses import Loss, LossKind, ObjectName
+from moorings_core.terminal.plan_review import TEXT_PREVIEW, Preview
+from moorings_core.terminal.plans import Method, PlanStep
 from moorings_labs.host import cgroups
 from moorings_labs.lab import Lab, LabError, LabTimeout, NoSuchNode
 from moorings_labs.node import node_processes
@@ -88,12 +90,13 @@ def state_file(lab: Lab, node: str, file: str) -> Path:
     return path
 
 
-def truncate(lab: Lab, node: str, program: str, file: str, *, dry_run: bool = False) -> None:
+def truncate(lab: Lab, node: str, program: str, file: str, *, dry_run: bool = False, preview: Preview = TEXT_PREVIEW) -> None:
     """Cut a file of a node to half its size, and kill the program that keeps it. file: relative to the node's directory."""
     path = state_file(lab, node, file)
     pid = process_of(lab, node, program)
     if dry_run:
-        say(f"would cut {path} to {path.stat().st_size // 2:,} bytes and kill the {program} of {node}")
+        loss = Loss(LossKind.DATA, "the second half of", [ObjectName("File", "", str(path))])
+        preview.show(PlanStep(f"{program} of {node}", f"cut {file} to {path.stat().st_size // 2:,} bytes", Method.RESTART, losses=[loss]))
         return
     send(pid, signal.SIGSTOP)
     try:

@@ -23,9 +23,12 @@ from moorings_core.polling import poll_async
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.cluster import ClusterConfig, LabNode, PublishedPort
 from moorings_core.ports.errors import ApiError, MooringsError
+from moorings_core.ports.losses import Loss, LossKind, ObjectName
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.ports.sites import SITE
+from moorings_core.terminal.plan_review import TEXT_PREVIEW, Preview
+from moorings_core.terminal.plans import Method, PlanStep, counted
 from moorings_core.terminal.progress import say, step
 from moorings_labs import journal, platform_record
 from moorings_labs import layout as layouts
@@ -195,7 +198,16 @@ async def _change(lab: Lab, text: str, timeout: float) -> None:
     await apply(LabSite(lab, text), ApplyOptions(timeout), Review(write=say))
 
 
-async def down(name: str, *, dry_run: bool = False) -> None:
+def _removal_steps(layout: Layout, nodes: list[str]) -> list[PlanStep]:
+    loss = Loss(LossKind.DATA, "the objects and volumes on", [ObjectName("Node", "", node) for node in nodes])
+    context = f"context {kubeconfig_contexts.name_of(layout.name)}"
+    return [
+        PlanStep(str(layout.root), counted(len(nodes), "node"), Method.DELETE, losses=[loss]),
+        *(PlanStep(place.path, context, Method.DELETE) for place in kubeconfig_contexts.recorded(layout)),
+    ]
+
+
+async def down(name: str, *, dry_run: bool = False, preview: Preview = TEXT_PREVIEW) -> None:
     """Remove a lab, complete or not; with dry_run only check it and say what would go. Raises NoSuchLab, LabError."""
     if layouts.load(name) is None:
         if not dry_run:
@@ -208,9 +220,7 @@ async def down(name: str, *, dry_run: bool = False) -> None:
         layout = Layout(state.name, state.number)
         await asyncio.to_thread(removal.check, layout)
         if dry_run:
-            say(f"would delete lab {name}: the nodes {', '.join(dict(state.nodes))} with their volumes, and its files in {layout.root}")
-            for place in kubeconfig_contexts.recorded(layout):
-                say(f"would remove the context {kubeconfig_contexts.name_of(name)} from {place.path}")
+            preview.show(*_removal_steps(layout, list(dict(state.nodes))))
             return
         await node_processes.kill_alone(layout, FAULT_KEEPER)
         await node_processes.kill(layout, platform_record.DAEMON)

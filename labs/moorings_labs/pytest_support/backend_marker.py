@@ -45,10 +45,13 @@ def combinations(positional: Sequence[object], keywords: Mapping[str, object]) -
     """Return every combination of the marker's arguments. Raises BadMarker, UnknownBackend."""
     if positional or not keywords:
         raise BadMarker(f"name the ports, as in {EXAMPLE}")
+    if {"proxy", "services"} <= keywords.keys():
+        raise BadMarker("proxy and services are the same port: leave one out")
     return list(itertools.product(*(_selections(port, values) for port, values in keywords.items())))
 
 
 def _selections(port: str, values: object) -> list[Selection]:
+    port = "proxy" if port == "services" else port
     if port not in PORTS:
         raise BadMarker(f"{port!r} is not a port; choose from {', '.join(PORTS)}")
     entries = values if isinstance(values, list | tuple) else [values]

@@ -11,21 +11,18 @@ POLL_SECONDS = 0.5
 
 
 async def clean_up(proxy: Proxy, backend: str, *, dry_run: bool = False) -> list[str]:
-    """Return a line for each thing that was removed, or would be. Raises ProxyError if something is left."""
+    """Return what was removed, or would be. Raises ProxyError if something is left."""
     if not isinstance(proxy, InspectableProxy):
         if dry_run:
             raise ProxyError(f"the proxy backend {backend} does not support --dry-run: it can't list what it has in the kernel")
         await _drain(proxy, backend)
-        return [f"the proxy backend {backend} reports that it is removed"]
+        return [f"the proxy backend {backend}, by its own report"]
     parts = proxy.installed()
     if not dry_run:
         await _drain(proxy, backend)
         if remains := proxy.installed():
             raise ProxyError(f"still in the kernel: {', '.join(remains)}. Stop the running proxy or agent, then run the command again")
-    verb = "would remove" if dry_run else "removed"
-    return [f"{verb} {part}" for part in parts] or [
-        f"the proxy backend {backend} has no rules in the kernel; use --backend to choose another"
-    ]
+    return list(parts)
 
 
 async def _drain(proxy: Proxy, backend: str) -> None:

@@ -82,7 +82,7 @@ async def _serve(options: Options) -> None:
 
 
 async def remove(options: Options, *, dry_run: bool = False) -> list[str]:
-    """Remove the backend from the kernel, and return a report in lines. Raises ProxyError if something is left."""
+    """Remove the backend from the kernel, and return what it had there. Raises ProxyError if something is left."""
     async with contextlib.AsyncExitStack() as stack:
         proxy = _make(options.backend)(ProxySettings(cgroup=options.cgroup))
         stack.push_async_callback(proxy.close)

@@ -32,7 +32,8 @@ def test_disks_are_listed_and_deleted_only_on_request(sweep):
             double.add("global/snapshots", name=name, sourceDisk=disk["selfLink"], labels=labels)
         parameters = {"project": double.project, "region": "europe-west4", "endpoint": double.url}
         config = {"cloud": {"backend": "gce", "parameters": parameters}, "storage": [{"name": "disks", "backend": "gce"}]}
-        assert sweep(config, "--delete", "--delete-disks", "--dry-run").count("/own") == 2
+        assert sweep(config, "--delete", "--delete-disks", "--dry-run").count("/own  delete\n    you lose") == 2
+        assert sweep(config, "--delete", "--dry-run").count("/own  keep") == 2
         assert sweep(config, "--delete").count("kept: --delete-disks") == 2
         assert double.writes() == []
         assert sweep(config, "--delete", "--delete-disks").count("deleted") == 2

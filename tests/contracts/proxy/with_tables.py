@@ -133,10 +133,10 @@ class ProxyWithTables(ProxyContract):
         await proxy.sync({WEB: entry(*pods[0][1:], load_balancer_ips=("172.30.9.9",))})
         serving = state()
         plan = await clean_up(proxy, self.backend, dry_run=True)
-        assert f"would remove nftables table ip {proxy.table}" in plan and state() == serving
-        assert await clean_up(proxy, self.backend) == [line.replace("would remove", "removed") for line in plan]
+        assert f"nftables table ip {proxy.table}" in plan and state() == serving
+        assert await clean_up(proxy, self.backend) == plan
         assert state() == before and "198.51.100.128/25" in before and "of_others" in before
-        assert "has no rules in the kernel" in (await clean_up(proxy, self.backend))[0]
+        assert await clean_up(proxy, self.backend) == []
 
     async def test_the_most_source_ranges_and_those_of_a_closed_load_balancer_are_enforced(self, lab, pods, proxy):
         many = [f"10.{n >> 8}.{n & 255}.1/32" for n in range(MAX_ELEMENTS - 1 if self.thorough else 10)]

@@ -2,6 +2,8 @@
 
 import json
 import shutil
+import subprocess
+import sys
 
 import pytest
 
@@ -10,6 +12,7 @@ from moorings_labs import layout
 from moorings_labs.cluster import Cluster
 from moorings_labs.lab import find_lab
 from moorings_labs.pytest_plugin import temporary_lab
+from tests.dry_runs import OF_A_LAB, plan_of
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(240)]
 CLUSTER = "lab: {profile: default, nodes: [{count: 1}]}"
@@ -28,8 +31,35 @@ def refusal(lab, *words):
     return result.stderr
 
 
+def test_dry_runs_print_the_plan_of_the_lab(own, tmp_path):
+    created = own.moorings("token", "create", "--ttl", "600")
+    assert f"target: lab {own.name}, https://" in created.stderr
+    token = created.stdout.partition(".")[0]
+    (find_lab(own.name).plan("node-1").root / "sample").write_text("1234")
+    for name, arguments in OF_A_LAB.items():
+        words = f"{name} {arguments} --dry-run -o json".format(directory=tmp_path, token=token).split()
+        assert plan_of(own.moorings(*words).stdout)["target"] == f"lab {own.name}", name
+    assert token in [entry["id"] for entry in json.loads(own.moorings("token", "list", "-o", "json").stdout)["tokens"]]
+    assert not list(tmp_path.iterdir())
+
+
+def test_a_context_means_its_lab_except_for_down(own, tmp_path, monkeypatch):
+    def moorings(words, text=""):
+        command = [sys.executable, "-m", "moorings_core.cli", *words.split()]
+        result = subprocess.run(command, input=text, capture_output=True, text=True, timeout=120, check=False)
+        return result.stdout + result.stderr
+
+    own.moorings("export", "kubeconfig", "--kubeconfig", str(tmp_path / "config"))
+    monkeypatch.setenv("KUBECONFIG", str(tmp_path / "config"))
+    assert moorings("swap proxy ebpf --dry-run").startswith(f"lab {own.name}, ")
+    assert "the store is not backed up" in moorings(f"cluster status -f - --context moorings-{own.name}", CLUSTER)
+    assert not moorings("down --dry-run").startswith(f"lab {own.name}")
+    monkeypatch.setenv("MOORINGS_LAB_ROOT", str(tmp_path / "none"))  # now it is a cluster like any other
+    assert "KUBECONFIG leads to the cluster" in moorings("apply -f - --dry-run", "metadata: {name: bank}")
+
+
 def test_dry_runs_change_nothing(own):
-    assert "server, node-1" in own.moorings("down", "--dry-run").stderr
+    assert "server and node-1" in own.moorings("down", "--dry-run").stdout
     assert "you lose: the node node-1" in own.moorings("node", "remove", "node-1", "--force", "--dry-run").stdout
     assert not own.get("node", "node-1")["spec"].get("unschedulable")
     own.kubectl("get", "--raw", HEALTH)
@@ -51,13 +81,13 @@ def test_dry_runs_of_swaps_validate_and_write_nothing(own):
 def test_dry_runs_of_faults_and_exports_leave_files_and_tables(own, tmp_path):
     file = find_lab(own.name).plan("node-1").root / "sample"
     file.write_text("1234")
-    assert "to 2 bytes" in own.moorings("fault", "truncate", "node-1", "--program", "agent", "--file", "sample", "--dry-run").stderr
+    assert "to 2 bytes" in own.moorings("fault", "truncate", "node-1", "--program", "agent", "--file", "sample", "--dry-run").stdout
     assert file.read_text() == "1234"
     for _ in range(2):
-        assert "moorings_proxy" in own.moorings("fault", "flush", "node-1", "--component", "proxy", "--dry-run").stderr
-    assert "would write to" in own.moorings("export", "logs", str(tmp_path / "logs"), "--dry-run").stderr
+        assert "moorings_proxy" in own.moorings("fault", "flush", "node-1", "--component", "proxy", "--dry-run").stdout
+    assert "write to" in own.moorings("export", "logs", str(tmp_path / "logs"), "--dry-run").stdout
     assert not (tmp_path / "logs").exists()
-    assert "would write" in own.moorings("export", "kubeconfig", "--kubeconfig", str(tmp_path / "config"), "--dry-run").stderr
+    assert "context" in own.moorings("export", "kubeconfig", "--kubeconfig", str(tmp_path / "config"), "--dry-run").stdout
     assert not (tmp_path / "config").exists()
 
 

@@ -162,7 +162,7 @@ def move_the_server(hosts):
 def uninstall_the_node(hosts, before):
     """The server is out of reach by now, and the first run is killed in the middle."""
     assert "add --yes" in moorings(hosts, "host-2", "uninstall </dev/null", 2)
-    assert "would stop and remove the pods default/web" in moorings(hosts, "host-2", "uninstall --dry-run")
+    assert "stop and remove the pods default/web" in moorings(hosts, "host-2", "uninstall --dry-run")
     assert hosts.on("host-2", "systemctl is-active moorings-agent").stdout == "active\n"
     kill = "grep -q -m1 '^unmount' /root/out; kill -9 $!"
     hosts.on("host-2", f"mkfifo /root/out; {hosts.programs}/moorings uninstall --yes >/root/out 2>&1 & {kill} || true; wait")

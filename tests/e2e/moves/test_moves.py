@@ -64,7 +64,7 @@ def test_a_claim_moves_returns_and_forgets_and_only_its_volume_name_changes(db):
     db.moorings("back", "data-db-0")
     assert (db.volume()["metadata"]["name"], db.has_every_record()) == (old, True)
     db.lab.moorings("volume", "forget", "--all", "-n", "default")
-    assert "would be deleted" in db.moorings("forget", "--all", "--dry-run").stdout
+    assert "you lose: the former volume" in db.moorings("forget", "--all", "--dry-run").stdout
     assert "is deleted" in db.moorings("forget", "data-db-0").stdout
     assert db.volumes() == {old}
     db.lab.wait_for("nothing of the moves is left", db.is_tidy)

@@ -54,7 +54,7 @@ def test_cleanup_leaves_the_host_as_it_was(fabric, backend):
     assert "still connected" in serve(node, "--cleanup").stderr
     sh("ip", "-n", pod.name, "link", "del", "eth0")
     installed = state(node)
-    assert "would delete table inet moorings_net" in serve(node, "--cleanup", "--dry-run").stdout
+    assert "delete table inet moorings_net" in serve(node, "--cleanup", "--dry-run").stdout
     assert state(node) == installed
     for _ in range(2):
         done = serve(node, "--cleanup")

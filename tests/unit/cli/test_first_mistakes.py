@@ -48,6 +48,7 @@ def write_kubeconfig(path, name, server, current="", **user):
     [
         ("statsu", 2, "Did you mean 'status'?"),
         ("create cluster", 2, "`moorings up` creates a lab"),
+        ("node add --memory 512m", 2, "did you mean 512Mi?"),
         ("version", 2, "`moorings --version`"),
         ("status", 4, "`moorings up` creates one"),
         ("volume moves words", 4, "For a cluster that is not a lab, pass --kubeconfig"),

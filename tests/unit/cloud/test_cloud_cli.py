@@ -8,6 +8,8 @@ from contextlib import asynccontextmanager
 
 import pytest
 from click.testing import CliRunner
+from tests.dry_runs import plan_of
+from tests.token_kubeconfig import KUBECONFIG
 
 from moorings_cloud.cli import cloud as command
 from moorings_cloud.cli import session, verbs
@@ -28,7 +30,7 @@ def cloud():
 def run(cloud, monkeypatch, tmp_path):
     """Return a function that runs a verb for a cluster with two Services, one of which can't be built."""
     kubeconfig = tmp_path / "kubeconfig"
-    kubeconfig.touch()
+    kubeconfig.write_text(KUBECONFIG % (1, "unused"))
 
     @asynccontextmanager
     async def controller_of(given, file):
@@ -50,11 +52,11 @@ def run(cloud, monkeypatch, tmp_path):
 
 def test_plan_says_what_would_be_done_and_why_without_doing_it(run, cloud):
     lines = [line.split() for line in run("plan").splitlines()]
-    assert lines[0] == ["FOR", "CHANGE", "RESOURCE", "BECAUSE"]
-    assert [line[:3] for line in lines[1:3]] == [["cluster", "create", "group/nodes"], ["default/web", "create", lines[2][2]]]
+    assert lines[0] == ["cluster,", "https://127.0.0.1:1"]
+    assert [line[:3] for line in lines[1:3]] == [["cluster", "group/nodes", "create"], ["default/web", lines[2][1], "create"]]
     assert lines[3][:4] == ["default/wrong", "can't", "be", "made"]
     assert cloud.writes == []
-    document = json.loads(run("plan", "-o", "json"))
+    document = plan_of(run("apply", "--dry-run", "-o", "json"))
     assert document["changes"][0] == {
         "for": "cluster",
         "change": "create",

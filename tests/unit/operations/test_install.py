@@ -28,7 +28,7 @@ def write_unit(role, *flags):
 def planned(words):
     result = CliRunner().invoke(install.command, [words.split()[0], "--dry-run", *words.split()[1:]], catch_exceptions=False)
     assert result.exit_code == 0, result.output
-    return Flags.parse(result.stdout.split()[4:])
+    return Flags.parse(result.stdout.rpartition(" moorings ")[2].split()[1:])
 
 
 @pytest.fixture

@@ -10,23 +10,27 @@ from moorings_core.client.resources import NODES
 from moorings_core.pod_network.announcements import view_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.network import ERROR, WIREGUARD_KEY, WIREGUARD_ROTATION, NetworkError
-from moorings_core.ports.objects import Object, annotation_of
+from moorings_core.ports.objects import Object, annotation_of, name_of
 from moorings_core.ports.simulation import REAL_NODES
+from moorings_core.terminal.plan_review import TEXT_PREVIEW, Preview
+from moorings_core.terminal.plans import Method, PlanStep
 
 POLL_SECONDS = 0.1
 
 
-async def rotate(client: Client, names: Sequence[str], *, wait: float, dry_run: bool) -> AsyncIterator[str]:
+async def rotate(
+    client: Client, names: Sequence[str], *, wait: float, dry_run: bool, preview: Preview = TEXT_PREVIEW
+) -> AsyncIterator[str]:
     """Rotate the keys of some nodes, or of all that have one, and yield a line for each. Raises NetworkError, ApiError.
 
     A node that is down is asked too, and reported at the end. One that is up and does not follow stops the rotation.
     """
+    nodes = _chosen((await client.list(NODES, labels=REAL_NODES)).items, names)
+    if dry_run:
+        preview.show(*(PlanStep(name_of(node), f"replace the key {annotation_of(node, WIREGUARD_KEY)}", Method.LIVE) for node in nodes))
+        return
     absent = []
-    for node in _chosen((await client.list(NODES, labels=REAL_NODES)).items, names):
-        name = node["metadata"]["name"]
-        if dry_run:
-            yield f"would replace the key of {name}, {annotation_of(node, WIREGUARD_KEY)}"
-            continue
+    for name in map(name_of, nodes):
         asked = await client.patch(NODES, name, "", {"metadata": {"annotations": {WIREGUARD_ROTATION: str(uuid.uuid4())}}})
         if view_of(asked).live:
             yield f"{name}: new public key {await _new_key(client, asked, wait)}"

@@ -127,7 +127,7 @@ def cloud(backend: str, config_map: Object, server: str) -> Iterator[Finding]:
 def backups(config: BackupsConfig, newest: float | None, server: str, now: datetime, *, required: bool = True) -> Iterator[Finding]:
     """Yield the age of the newest backup. newest: its timestamp; 0 before the first backup, None if backups are not configured."""
     if newest is None:
-        advice = "set server.backups.to in the cluster file, then: moorings install server --config FILE"
+        advice = "set server.backups.to in the cluster file, then: moorings apply -f FILE"
         yield Finding("backups", "the store is not backed up", advice if required else "")
     elif not newest:
         yield Finding("backups", "no backup has been created yet", "kubectl -n kube-system get events --field-selector reason=BackupFailed")

@@ -17,6 +17,7 @@ from moorings_core.kubelet.qos_cpu_shares import KUBEPODS
 from moorings_core.operations.install.install_checks import InstallRefused
 from moorings_core.ports.cleanup import Removal
 from moorings_core.ports.cluster import RuntimeConfig
+from moorings_core.ports.losses import ObjectName
 from moorings_core.ports.runtime import Features, Runtime, RuntimeContext, RuntimeUnreachable, SandboxState
 
 from .installed import Installed
@@ -33,6 +34,13 @@ def runtime_features(installed: Installed) -> Features | None:
         if shims(installed.runtime_socket):
             raise InstallRefused(f"pods are running, but nothing answers on {installed.runtime_socket}: start containerd first") from None
         return None
+
+
+def pod_names(installed: Installed) -> list[ObjectName]:
+    """Return the pods that `remove_pods` removes."""
+    uids = _own_uids(installed.root)
+    sandboxes = _with_runtime(installed, lambda runtime: runtime.sandboxes())
+    return sorted({ObjectName("Pod", sandbox.namespace, sandbox.name) for sandbox in sandboxes if sandbox.uid in uids})
 
 
 def remove_pods(installed: Installed) -> list[Removal]:

@@ -12,7 +12,9 @@ from moorings_core.config import backends
 from moorings_core.operations.install import systemd_units
 from moorings_core.ports.cleanup import CleanupContext, Removal
 from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.losses import Loss, LossKind, ObjectName
 from moorings_core.ports.runtime import CniDirectories, Features
+from moorings_core.terminal.plans import Method, PlanStep
 
 from . import devices, files, pods, processes
 from .installed import ROLES, Installed
@@ -40,10 +42,19 @@ class Uninstallation:
         processes.require_stopped(installed, tuple(role for role in ROLES if role not in installed.units))
         return cls(installed, pods.runtime_features(installed) if installed.has_agent else None, delete_data)
 
-    def preview(self) -> list[str]:
+    def preview(self) -> list[PlanStep]:
         """Return what would be done, as far as the host shows it now."""
         stages: list[Stage] = [partial(processes.stop_units, self.installed), *self._stages()]
-        return [removal.description for stage in stages for removal in stage()]
+        removals = [removal.description for stage in stages for removal in stage()]
+        return [PlanStep("moorings", "uninstall", Method.DELETE, losses=list(self._losses()), notes=removals)] if removals else []
+
+    def _losses(self) -> Iterator[Loss]:
+        if self.installed.has_server:
+            yield Loss(LossKind.DATA, "the server's keys and local store in", [ObjectName("File", "", str(self.installed.data))])
+        if self.features and (names := pods.pod_names(self.installed)):
+            yield Loss(LossKind.POD, "the pods", names)
+        if self.delete_data and (pools := files.volumes(self.installed)):
+            yield Loss(LossKind.DATA, "the volumes in", [ObjectName("File", "", str(pool)) for pool in pools])
 
     def run(self) -> Iterator[str]:
         """Do it, and yield each step. Raises NotRemoved, and what a step raises."""

@@ -18,8 +18,11 @@ from moorings_core.controllers.controller_ref import reference_to
 from moorings_core.controllers.volumes.backups.schedules import backup_spec
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound, ServerTimeout, ServiceUnavailable
+from moorings_core.ports.losses import Loss, LossKind, ObjectName
 from moorings_core.ports.objects import Key, Object
 from moorings_core.terminal import output
+from moorings_core.terminal.plan_review import TEXT_PREVIEW, Preview
+from moorings_core.terminal.plans import Method, PlanStep
 from moorings_core.terminal.progress import CLEAR_LINE, say
 from moorings_core.values.quantity import render
 
@@ -117,13 +120,17 @@ async def restore(client: Client, source: Source, prefix: str, namespace: str, s
     await follow(client, task)
 
 
-async def delete(client: Client, source: Source, prefix: str, *, dry_run: bool) -> None:
+async def delete(client: Client, source: Source, prefix: str, *, dry_run: bool, preview: Preview = TEXT_PREVIEW) -> None:
     """Delete a backup from its repository. Raises BackupError, ApiError."""
     entry, repository = await _find(client, source, prefix)
     what = f"backup {entry['id'][:8]} of {entry['namespace']}/{entry['claim']} from {entry['time']}"
-    if not dry_run and await _request(client, repository, source.node, {"delete": [entry["id"]], "idPrefix": entry["id"]}):
+    if dry_run:
+        loss = Loss(LossKind.DATA, "a backup of", [ObjectName("PersistentVolumeClaim", entry["namespace"], entry["claim"], entry["time"])])
+        preview.show(PlanStep(f"backup {entry['id'][:8]}", "remove from its repository", Method.DELETE, losses=[loss]))
+        return
+    if await _request(client, repository, source.node, {"delete": [entry["id"]], "idPrefix": entry["id"]}):
         raise BackupError(f"{what} is still in the repository: the storage may refuse deletions")
-    print(f"{what} {'would be' if dry_run else 'is'} deleted")
+    print(f"{what} is deleted")
 
 
 async def follow(client: Client, task: Object) -> Object:

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import replace
 
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUMES, VOLUME_MOVES
 from moorings_core.compatibility.moved_modules import names_moved_to
@@ -13,9 +15,11 @@ from moorings_core.controllers.volumes.moves.preflight import Refused
 from moorings_core.controllers.volumes.moves.start import is_over, uses_volume
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.losses import Loss, LossKind, ObjectName
+from moorings_core.ports.objects import Key, Object, name_of
 from moorings_core.swaps.requests import SwapTimeout
 from moorings_core.swaps.storage.cluster_view import listed
+from moorings_core.terminal.plans import Method, PlanStep
 
 __getattr__ = names_moved_to("moorings_core.swaps.storage.leftovers")
 POLL_SECONDS = 0.05
@@ -32,18 +36,41 @@ def claim_of(volume: Object) -> Key:
     return Key(volume["spec"]["claimRef"]["namespace"], volume["spec"]["claimRef"]["name"])
 
 
-async def forget(client: Client, volume: Object, timeout: float, *, dry_run: bool = False) -> str:
+def _is_deleted(volume: Object) -> bool:
+    return annotation(volume, POLICY) == "Delete"
+
+
+def _refusals(volume: Object, moves: Sequence[Object], nodes: Sequence[Object]) -> list[str]:
+    name, claim = name_of(volume), claim_of(volume)
+    if any(uses_volume(move, name) for move in moves):
+        cancel = f"moorings volume cancel -n {claim.namespace} {claim.name}"
+        return [f"{name} is still needed by an unfinished move of {claim}: wait for it, or run `{cancel}`"]
+    if _is_deleted(volume) and is_stranded(volume, nodes):
+        return [f"{name} of {claim} can't be deleted, because its node no longer exists: {stranded_advice(name)}"]
+    return []
+
+
+async def forgetting_steps(client: Client, volumes: Sequence[Object]) -> list[PlanStep]:
+    """Return what `forget` would do to each volume. Raises ApiError."""
+    nodes = await listed(client, NODES) if any(map(_is_deleted, volumes)) else ()
+    namespaces = {claim_of(volume).namespace for volume in volumes}
+    moves = {namespace: await listed(client, VOLUME_MOVES, namespace) for namespace in namespaces}
+    steps = []
+    for volume in volumes:
+        claim = claim_of(volume)
+        refusals = _refusals(volume, moves[claim.namespace], nodes)
+        step = PlanStep(f"claim {claim}", f"forget {name_of(volume)}", Method.KEEP, refusals=refusals, error=Refused)
+        loss = Loss(LossKind.DATA, "the former volume", [ObjectName.of("PersistentVolume", volume)])
+        steps.append(replace(step, method=Method.DELETE, losses=[loss]) if _is_deleted(volume) else step)
+    return steps
+
+
+async def forget(client: Client, volume: Object, timeout: float) -> str:
     """Hand a former volume to its reclaim policy, and return what has become of it. Raises ApiError, Refused, SwapTimeout."""
     name, claim = volume["metadata"]["name"], claim_of(volume)
     moves = await listed(client, VOLUME_MOVES, claim.namespace)
-    if any(uses_volume(move, name) for move in moves):
-        cancel = f"moorings volume cancel -n {claim.namespace} {claim.name}"
-        raise Refused(f"{name} is still needed by an unfinished move of {claim}: wait for it, or run `{cancel}`")
-    deletes = annotation(volume, POLICY) == "Delete"
-    if deletes and is_stranded(volume, await listed(client, NODES)):
-        raise Refused(f"{name} of {claim} can't be deleted, because its node no longer exists: {stranded_advice(name)}")
-    if dry_run:
-        return f"{name} of {claim} would be {'deleted' if deletes else 'forgotten, and stay with its data (Retain)'}"
+    if refusals := _refusals(volume, moves, await listed(client, NODES) if _is_deleted(volume) else ()):
+        raise Refused(refusals[0])
     try:
         volume = await client.patch(PERSISTENT_VOLUMES, name, "", forgetting(volume))
     except NotFound:  # its time has run out since it was listed

@@ -14,12 +14,15 @@ from moorings_core.controllers.volumes.moves.preflight import Refused, kubectl
 from moorings_core.controllers.volumes.moves.start import is_over
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict, Forbidden, MooringsError, NotFound
+from moorings_core.ports.losses import Loss, LossKind, ObjectName
 from moorings_core.ports.objects import Key, Object, key_of, name_of
 from moorings_core.swaps.requests import SwapTimeout
 from moorings_core.swaps.storage import moves
 from moorings_core.swaps.storage.cluster_view import listed, read_view
 from moorings_core.swaps.storage.leftovers import drop_unused_drivers
 from moorings_core.terminal import output
+from moorings_core.terminal.plan_review import TEXT_PREVIEW, Preview
+from moorings_core.terminal.plans import Method, PlanStep
 from moorings_core.terminal.progress import say
 
 from . import following, former_volumes
@@ -36,7 +39,9 @@ class NoSuchThing(MooringsError):
     exit_code = 4
 
 
-async def move(client: Client, claim: Key, spec: Object, *, dry_run: bool, wait: bool, any_sector_size: bool = False) -> None:
+async def move(
+    client: Client, claim: Key, spec: Object, *, dry_run: bool, wait: bool, any_sector_size: bool = False, preview: Preview = TEXT_PREVIEW
+) -> None:
     """Move one claim. A return to a former volume first ends a move that only waits for the pods to be Ready."""
     view = await read_view(client, claim.namespace)
     unfinished = moves.unfinished(view, claim)
@@ -45,11 +50,15 @@ async def move(client: Client, claim: Key, spec: Object, *, dry_run: bool, wait:
         raise Refused(f"{claim} is being moved already ({phase_of(running[0])}): {advice}")
     planned = moves.plan(view, [claim], spec)
     await moves.require_schedulable(client, planned)
-    for line in (str(planned[0]), *moves.budget_warnings(view, [claim]), *await _template_notes(client, claim, spec)):
-        (print if dry_run else say)(line)
-    if not dry_run:
-        await _delete(client, unfinished, CANCEL_SECONDS)
-        await await_moves(client, await moves.create(client, planned, any_sector_size=any_sector_size), wait=wait)
+    notes = [str(planned[0]), *moves.budget_warnings(view, [claim]), *await _template_notes(client, claim, spec)]
+    if dry_run:
+        loss = Loss(LossKind.DATA, "the writes since the last move of", [ObjectName("PersistentVolumeClaim", *claim)])
+        change = f"to {spec.get('volumeName') or 'a new volume'}"
+        preview.show(PlanStep(f"claim {claim}", change, Method.MOVE, losses=[loss] if spec.get("discardChanges") else [], notes=notes))
+        return
+    say("\n".join(notes))
+    await _delete(client, unfinished, CANCEL_SECONDS)
+    await await_moves(client, await moves.create(client, planned, any_sector_size=any_sector_size), wait=wait)
 
 
 async def _template_notes(client: Client, claim: Key, spec: Object) -> list[str]:
@@ -72,38 +81,50 @@ async def _template_notes(client: Client, claim: Key, spec: Object) -> list[str]
     return []
 
 
-async def back(client: Client, claim: Key, spec: Object, *, dry_run: bool, wait: bool, any_sector_size: bool = False) -> None:
+async def back(
+    client: Client, claim: Key, spec: Object, *, dry_run: bool, wait: bool, any_sector_size: bool = False, preview: Preview = TEXT_PREVIEW
+) -> None:
     """Return a claim to the volume that it had last."""
     former = {"volumeName": (await _former_volumes_of(client, claim))[-1]["metadata"]["name"]}
-    await move(client, claim, spec | former, dry_run=dry_run, wait=wait, any_sector_size=any_sector_size)
+    await move(client, claim, spec | former, dry_run=dry_run, wait=wait, any_sector_size=any_sector_size, preview=preview)
 
 
-async def cancel(client: Client, claim: Key, *, dry_run: bool = False, timeout: float = CANCEL_SECONDS) -> None:
+async def cancel(
+    client: Client, claim: Key, *, dry_run: bool = False, timeout: float = CANCEL_SECONDS, preview: Preview = TEXT_PREVIEW
+) -> None:
     """End the moves of a claim: one that has not switched yet is undone."""
     running = await _unfinished(client, claim)
     if not running:
         raise NoSuchThing(f"{claim} is not being moved: `moorings volume moves` lists the moves")
     if dry_run:
-        print("\n".join(f"{claim}: move {other['metadata']['name']} would end; {_effect_of_cancel(other)}" for other in running))
+        steps = [
+            PlanStep(f"claim {claim}", f"end move {name_of(other)}", Method.DELETE, notes=[_effect_of_cancel(other)]) for other in running
+        ]
+        preview.show(*steps)
         return
     await _delete(client, running, timeout)
     volume = (await client.get(PERSISTENT_VOLUME_CLAIMS, claim.name, claim.namespace))["spec"].get("volumeName")
     print(f"{claim} has the volume {volume}" if volume else f"{claim} has no volume")
 
 
-async def forget(client: Client, claim: Key | None, timeout: float, *, namespace: str = "", dry_run: bool = False) -> None:
+async def forget(
+    client: Client, claim: Key | None, timeout: float, *, namespace: str = "", dry_run: bool = False, preview: Preview = TEXT_PREVIEW
+) -> None:
     """Give up the former volumes of a claim; without one, those of a namespace or of all. One that fails does not stop the others."""
     kept = await (former_volumes.former_volumes(client) if claim is None else _former_volumes_of(client, claim))
     kept = [volume for volume in kept if namespace in ("", former_volumes.claim_of(volume).namespace)]
     if not kept:
         say(f"no former volumes are kept in {f'namespace {namespace}' if namespace else 'any namespace'}")
+    if dry_run:
+        preview.show(*await former_volumes.forgetting_steps(client, kept))
+        return
     failures: list[MooringsError] = []
     for volume in kept:
         try:
-            print(await former_volumes.forget(client, volume, timeout, dry_run=dry_run))
+            print(await former_volumes.forget(client, volume, timeout))
         except (Refused, SwapTimeout, Conflict) as error:
             failures.append(error)
-    for backend in () if dry_run else await drop_unused_drivers(client):
+    for backend in await drop_unused_drivers(client):
         print(f"the driver of {backend} has no volumes left, and stops")
     if failures:
         raise failures[0] if len(failures) == 1 else Refused("\n  ".join(map(str, failures)))
