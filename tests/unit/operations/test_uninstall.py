@@ -51,6 +51,15 @@ def test_a_server_goes_with_its_store_and_keys_and_nothing_else(host):
     assert uninstall(host) == []
 
 
+def test_the_plan_names_the_store_as_a_loss_and_deletes_nothing(host):
+    install_server(host)
+    before = left(host)
+    flags = Flags.parse(["--root", str(host / "agent"), "--run", str(host / "run")])
+    (step,) = Uninstallation.of(installed.read(flags), delete_data=False).preview()
+    assert list(map(str, step.losses)) == [f"the server's keys and local store in {host / 'data'}"]
+    assert left(host) == before
+
+
 def test_directories_of_other_programs_are_left_alone_even_if_they_are_named(host):
     names = ["agent/logs/a", "agent/pods/a", "agent/volumes/a/b", "data/pki/tls.crt", "data/store/a", "etc/ca.crt", "etc/kubeconfig"]
     write(host, *names)

@@ -28,12 +28,13 @@ async def kept(scene):
     return {volume["metadata"]["name"] for volume in (await scene.client.list(PERSISTENT_VOLUMES)).items if is_former(volume)}
 
 
-async def test_forget_stays_with_its_claim_or_namespace_and_a_dry_run_changes_nothing(scene):
+async def test_forget_stays_with_its_claim_or_namespace_and_a_dry_run_changes_nothing(scene, capsys):
     data = await scene.bound("data")
     await scene.former("own", data)
     await scene.former("namesake", {"metadata": data["metadata"] | {"uid": "earlier"}})
     await scene.former("elsewhere", await scene.bound("data", "other"))
     await verbs.forget(scene.client, None, 1, dry_run=True)
+    assert "forget own" in capsys.readouterr().out
     assert await kept(scene) == {"own", "namesake", "elsewhere"}
     await verbs.forget(scene.client, DATA, 1)
     assert await kept(scene) == {"namesake", "elsewhere"}
