@@ -1,7 +1,8 @@
-"""A network namespace that is wired like a pod and pings those of other nodes.
+"""A network namespace that is wired like a pod, and exchanges UDP echoes with those of other nodes.
 
-Its packets are forwarded like a pod's, and the kernel answers for it. Only its sockets keep the namespace alive, so a killed agent
-leaves nothing of it behind. Source: RFC 792 and RFC 4443 (echo); raw(7); ip(7), IP_PMTUDISC_PROBE.
+Its packets are forwarded like a pod's. Agents up to 0.3.0 send and answer only ICMP echo, which the kernel answers here.
+Only descriptors keep the namespace alive, so a killed agent leaves nothing of it behind.
+Source: RFC 792 and RFC 4443 (echo); raw(7); ip(7), IP_MTU_DISCOVER.
 """
 
 from __future__ import annotations
@@ -12,7 +13,8 @@ import socket
 import struct
 import time
 from collections.abc import Collection, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
+from functools import partial
 from ipaddress import ip_address, ip_interface, ip_network
 from typing import NamedTuple
 
@@ -27,7 +29,13 @@ MAX_MTU = 65535
 NEAR = VethEnd("moorings.probe", "ee:ee:ee:ee:ee:01", POD_LINKS, MAX_MTU)
 """The index makes it a pod's link to all rules; pods have the indexes above it"""
 FAR = VethEnd("eth0", "ee:ee:ee:ee:ee:02", POD_LINKS + 1, MAX_MTU)
+PMTUDISC_DONT = 0
 PMTUDISC_PROBE = 3
+ECHO_PORT = 10257
+UDP_HEADER = 8
+QUESTION = b"?"
+ANSWER = b"!"
+"""The first byte of a datagram. They differ so that two probe pods can't keep answering each other"""
 TOKEN_BYTES = 16
 
 
@@ -49,10 +57,11 @@ FAMILIES = {
 
 
 class Ping(NamedTuple):
-    """size: of the IP packet, which may not be fragmented."""
+    """size: of the IP packet, which may not be fragmented. allows_icmp: whether an ICMP echo may stand in for the UDP one."""
 
     address: str
     size: int
+    allows_icmp: bool = True
 
 
 def probe_addresses(node: Peer) -> tuple[str, ...]:
@@ -61,12 +70,14 @@ def probe_addresses(node: Peer) -> tuple[str, ...]:
 
 
 class ProbePod:
-    """All methods block."""
+    """All methods block. The owner calls `echo` whenever one of `listeners` is readable."""
 
     def __init__(self, addresses: Sequence[str]) -> None:
         """Raises RtnetlinkError, OSError."""
         self.addresses = addresses
         self._sockets: dict[int, socket.socket] = {}
+        self.listeners: list[socket.socket] = []
+        self._descriptors = ExitStack()
         try:
             with rtnetlink.connect() as node:
                 if (earlier := node.link(NEAR.name)) and earlier.mac == NEAR.mac:  # the kernel frees namespaces with a delay
@@ -78,25 +89,32 @@ class ProbePod:
 
     def close(self) -> None:
         """Let the kernel remove the namespace, the link and its routes."""
-        for sock in self._sockets.values():
-            sock.close()
+        self._descriptors.close()
 
     def answered(self, pings: Collection[Ping], seconds: float) -> set[Ping]:
         """Send each ping once, and return those that are answered in time."""
         waiting = {os.urandom(TOKEN_BYTES): ping for ping in pings}
-        with selectors.DefaultSelector() as selector:
+        with selectors.DefaultSelector() as selector, ExitStack() as stack:
+            senders = {version: stack.enter_context(self._sender(FAMILIES[version])) for version in self._sockets}
             for version, sock in self._sockets.items():
-                selector.register(sock, selectors.EVENT_READ, version)
+                selector.register(senders[version], selectors.EVENT_READ, partial(_udp_replies, senders[version]))
+                selector.register(sock, selectors.EVENT_READ, partial(self._replies, version))
                 self._replies(version)  # other nodes' requests may have filled the buffer
             for token, ping in waiting.items():
                 version = ip_address(ping.address).version
                 with suppress(OSError):  # counts as unanswered
-                    self._sockets[version].sendto(_request(FAMILIES[version], ping.size, token), (ping.address, 0))
+                    senders[version].sendto(_question(FAMILIES[version], ping.size, token), (ping.address, ECHO_PORT))
+                    if ping.allows_icmp:
+                        self._sockets[version].sendto(_request(FAMILIES[version], ping.size, token), (ping.address, 0))
             deadline = time.monotonic() + seconds
             while waiting and (remaining := deadline - time.monotonic()) > 0:
-                for token in (token for key, _ in selector.select(remaining) for token in self._replies(key.data)):
+                for token in (token for key, _ in selector.select(remaining) for token in key.data()):
                     waiting.pop(token, None)
         return set(pings) - set(waiting.values())
+
+    def _sender(self, family: _Family) -> socket.socket:
+        """Return a socket with a new port, so that its packets meet no conntrack entry."""
+        return namespaces.call_in(self._netns, partial(_udp_socket, family, PMTUDISC_PROBE))
 
     def _replies(self, version: int) -> list[bytes]:
         tokens = []
@@ -109,8 +127,9 @@ class ProbePod:
 
     def _wire(self, node: Connection) -> None:
         """Runs inside the new namespace."""
-        with open(namespaces.own(), "rb") as netns:
-            node.apply([rtnetlink.add_veth(NEAR, FAR, netns.fileno()), rtnetlink.set_link(NEAR.index, up=True)])
+        self._netns = os.open(namespaces.own(), os.O_RDONLY)
+        self._descriptors.callback(os.close, self._netns)
+        node.apply([rtnetlink.add_veth(NEAR, FAR, self._netns), rtnetlink.set_link(NEAR.index, up=True)])
         with rtnetlink.connect() as pod:
             pod.apply([rtnetlink.set_link(1, up=True), rtnetlink.set_link(FAR.index, up=True)])
             for address in map(ip_address, self.addresses):
@@ -124,8 +143,44 @@ class ProbePod:
                 pod.apply([rtnetlink.put_neighbour(Neighbour(FAR.index, gateway, NEAR.mac)), rtnetlink.put_route(way_out)])
                 node.apply([rtnetlink.put_neighbour(Neighbour(NEAR.index, address, FAR.mac)), rtnetlink.put_route(way_in)])
                 sock = self._sockets[address.version] = socket.socket(family.domain, socket.SOCK_RAW, family.protocol)
+                self._descriptors.enter_context(sock)
                 sock.setblocking(False)
                 sock.setsockopt(*family.mtu_discover, PMTUDISC_PROBE)
+                self._listen(family)
+
+    def _listen(self, family: _Family) -> None:
+        """An answer may be fragmented, like ICMP's: each node tests the size in its own direction."""
+        listener = self._descriptors.enter_context(_udp_socket(family, PMTUDISC_DONT))
+        if family.domain == socket.AF_INET6:
+            listener.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 1)
+        listener.bind(("", ECHO_PORT))
+        self.listeners.append(listener)
+
+
+def echo(listener: socket.socket) -> None:
+    """Answer one waiting probe with a datagram of the same size. Does not block."""
+    with suppress(OSError):  # the sender counts it as lost
+        packet, sender = listener.recvfrom(MAX_MTU)
+        if packet.startswith(QUESTION):
+            listener.sendto(ANSWER + packet.removeprefix(QUESTION), sender)
+
+
+def _udp_socket(family: _Family, mtu_discovery: int) -> socket.socket:
+    sock = socket.socket(family.domain, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
+    sock.setsockopt(*family.mtu_discover, mtu_discovery)
+    return sock
+
+
+def _question(family: _Family, size: int, token: bytes) -> bytes:
+    return QUESTION.ljust(size - family.header_bytes - UDP_HEADER - len(token), b"\0") + token
+
+
+def _udp_replies(sender: socket.socket) -> list[bytes]:
+    tokens = []
+    with suppress(BlockingIOError):
+        while True:
+            tokens.append(sender.recv(MAX_MTU)[-TOKEN_BYTES:])
+    return tokens
 
 
 def _request(family: _Family, size: int, token: bytes) -> bytes:

@@ -302,7 +302,7 @@ class StandbyTransport(Transport, Protocol):
 class ReconfigurableNetwork(Protocol):
     """A component that wires pods and takes a new configuration while it runs.
 
-    It gives no pod the last address of a range, which the probes of a swap use. Any other component is not probed.
+    It gives no pod the last address of a range, which the probes of a swap use. Any other component is probed with real pods.
     """
 
     def check_change(self, source: NetworkConfig, target: NetworkConfig) -> None:

@@ -10,6 +10,7 @@ from tests.e2e.lab import places
 from tests.e2e.lab.load_parts import connections, datagrams, stream
 
 RATE = 20
+PINGS = ("icmp type echo-request", "icmpv6 type echo-request")
 NODE_PORT = 30777
 SERVICE = f"""
 apiVersion: v1
@@ -68,6 +69,16 @@ class NetworkLab:
             yield
         finally:
             subprocess.run([*nft, "delete table bridge drops"], check=True)
+
+    @contextmanager
+    def firewall(self, *matches):
+        """Have each node drop packets, also those that come out of a tunnel."""
+        rules = "".join(f"{match} drop; " for match in matches)
+        with ExitStack() as stack:
+            for node in self.nodes:
+                self.on(node, "nft", f"table inet site {{ chain entry {{ type filter hook prerouting priority -350; {rules}}}; }}")
+                stack.callback(self.on, node, "nft", "delete table inet site")
+            yield
 
     def use_host_prefixes(self):
         """Give nodes a /32, as Compute Engine does, so that none is on another's link."""

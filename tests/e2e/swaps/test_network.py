@@ -10,16 +10,18 @@ from contextlib import ExitStack, contextmanager
 import pytest
 
 from moorings_core.kernel.namespaces import call_in
+from moorings_core.pod_network.probe_pod import ECHO_PORT
 from moorings_core.swaps.requests import SwapRefused
 from moorings_labs.node import node_processes
 from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.access.test_backend_swaps import MANIFESTS
+from tests.e2e.check.running import check, not_ok
 from tests.e2e.lab import places
 from tests.e2e.lab.load_parts import bulk
 from tests.traffic import ask_tcp
 
 from .freezing import frozen
-from .network_lab import NetworkLab, inside
+from .network_lab import PINGS, NetworkLab, inside
 from .swapper import swapper_kubeconfig
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
@@ -83,8 +85,9 @@ def test_every_pair_of_backends_is_probed_and_loses_nothing(net):
         ("ip6 saddr fd20:1::/48", {"backend": "underlay"}, "no answer from fd20:1:"),
         (f"{POD_SOURCES} ip length > 1499", {"backend": "routed", "settings": {"mtu": 1500}}, ".* small packets but not 1500 bytes"),
         ("udp dport 4789", {"parameters": {"port": 4789}}, "no answer"),
+        (f"{POD_SOURCES} ip protocol != icmp", {"backend": "routed"}, "no answer"),
     ],
-    ids=["sources", "ipv6", "mtu", "port"],
+    ids=["sources", "ipv6", "mtu", "port", "all-but-ping"],
 )
 def test_a_doomed_swap_names_the_pair_and_costs_no_request(net, dropped, spec, loss):
     with net.dropping(dropped), net.lossless(), pytest.raises(SwapRefused, match=rf"node-1 -> node-2 \({loss}"):
@@ -103,9 +106,26 @@ def test_the_manuals_manifest_swaps_by_kubectl_with_the_manuals_rights(net, tmp_
 
 def test_a_forced_swap_is_not_probed_and_a_broken_network_can_be_left(net):
     with net.dropping(POD_SOURCES), places.echoing(net.pods):
-        assert net.swap("routed", options={"force": True})["notes"] == ["not verified by traffic: the swap was forced"]
-        net.swap("vxlan")
+        assert net.swap("routed", options={"force": True})["notes"][-1] == "not verified by traffic: the swap was forced"
+        assert net.swap("vxlan")["notes"] == ALL_PASSED
         assert ask_tcp(net.pods[0].netns, net.pods[1].address)
+
+
+def test_swaps_and_checks_need_no_ping(net):
+    with net.firewall(*PINGS, "udp dport 4789"), pytest.raises(SwapRefused, match=r"node-1 -> node-2 \(no answer"):
+        net.swap(parameters={"port": 4789})
+    with net.firewall(*PINGS):
+        with net.dropping(f"{POD_SOURCES} ip length > 1499"), pytest.raises(SwapRefused, match="small packets but not 1500 bytes"):
+            net.swap("routed", settings={"mtu": 1500})
+        assert net.swap("routed")["notes"] == ALL_PASSED
+        assert not not_ok(check(net.lab, "--skip=volume", "--skip=loadbalancer", "--skip=ingress", "--skip=policy"))
+
+
+def test_without_a_working_probe_no_pod_traffic_moves(net):
+    with net.firewall(*PINGS, f"udp dport {{ 4789, {ECHO_PORT} }}"), net.lossless():
+        with pytest.raises(SwapRefused, match=r"node-1 \(no full-size probe.*--skip-probes"):
+            net.swap(parameters={"port": 4789})
+        net.swap("routed", options={"skipProbes": True})
 
 
 def test_a_pair_that_was_broken_before_does_not_prevent_a_swap(net):

@@ -9,7 +9,6 @@ from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import Steps
 
 from .handover_steps import HandoverSteps, probe_ring
-from .pod_probes import remove_probes
 from .steps import NetworkSteps
 
 
@@ -22,11 +21,6 @@ class ChainSteps(NetworkSteps):
         if Waiver.SKIP_PROBES not in run.waivers:
             await probe_ring(run, "the chained plugins")
         await run.note("running pods keep the plugins that they were started with")
-
-    async def roll_back(self, run: SwapRun) -> None:
-        """Remove the probes last: a plugin that fails ADD may fail DEL, too."""
-        await super().roll_back(run)
-        await remove_probes(run)
 
 
 class AnyNetworkSteps(NetworkSteps):

@@ -1,5 +1,6 @@
 """A node's probes during a network swap: whatever passes over the source (the baseline) has to pass over the target.
 
+What the source loses is tried too, so that a swap which repairs a network is verified.
 The trial sends only the probes over the target, before pod traffic moves. The verification uses the routes that pods use.
 """
 
@@ -13,7 +14,7 @@ from ipaddress import ip_address
 from typing import NamedTuple
 
 from moorings_core.kernel import rtnetlink
-from moorings_core.pod_network.probe_pod import Ping, ProbePod, probe_addresses
+from moorings_core.pod_network.probe_pod import Ping, ProbePod, echo, probe_addresses
 from moorings_core.pod_network.transport_keeper import TransportKeeper
 from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError, Peer, StandbyTransport, Transport
 from moorings_core.ports.node import NodeContext
@@ -25,6 +26,8 @@ MAX_PEERS = 8
 SMALL_BYTES = 100
 WAITS = (0.05, 0.15, 0.3, 0.6)
 """Seconds for the answer to each attempt"""
+BY_UDP = "udp"
+"""In a baseline, in place of True: ICMP won't do over the target, because a firewall may pass nothing else"""
 
 
 class Probe(NamedTuple):
@@ -60,34 +63,39 @@ class Probes:
         if self._pod is None or self._pod.addresses != addresses:
             self.close()
             self._pod = await asyncio.to_thread(ProbePod, addresses)
+            for listener in self._pod.listeners:
+                asyncio.get_running_loop().add_reader(listener, echo, listener)
         return self._pod
 
     def close(self) -> None:
         """Undo `open`."""
         if self._pod:
+            for listener in self._pod.listeners:
+                asyncio.get_running_loop().remove_reader(listener)
             self._pod.close()
             self._pod = None
 
     async def take_baseline(self, swap: str, mtu: Callable[[], int]) -> None:
         """Record which probes pass now, once per swap. It is a file because a restarted agent could not measure it again."""
         if self._baseline(swap) is None:
-            own, peers = await self._keeper.peers()
-            names = partners(own.name, [peer.name for peer in peers if peer.live and not peer.foreign])
-            pings = self._pings(own, [peer for peer in peers if peer.name in names], await asyncio.to_thread(mtu))
-            lost = await self._lost(pings)
-            self._baseline_file.write_text(json.dumps({swap: [(probe, probe not in lost) for probe in pings]}))
+            pings = await self._planned(swap, await asyncio.to_thread(mtu))
+            without_udp = await self._lost({probe: ping._replace(allows_icmp=False) for probe, ping in pings.items()})
+            lost = await self._lost({probe: pings[probe] for probe in without_udp})
+            outcomes = dict.fromkeys(pings, BY_UDP) | {probe: probe not in lost for probe in without_udp}
+            self._baseline_file.write_text(json.dumps({swap: list(outcomes.items())}))
 
     def forget_baseline(self) -> None:
         """A later swap may have the same name."""
         self._baseline_file.unlink(missing_ok=True)
 
     async def trial(self, swap: str, mtu: int, transport: Transport) -> ProbeResult:
-        """Probe over a transport that stands by. Agents of earlier releases do not accept it yet, so they are left out."""
+        """Probe over a transport that stands by. Where it can't be tried yet, the baseline shows whether probes can verify it later."""
+        answering = {probe.peer for probe, has_passed in (self._baseline(swap) or {}).items() if has_passed and probe.is_full_size}
         if not isinstance(transport, StandbyTransport):
-            return ProbeResult()
+            return ProbeResult(reached=tuple(sorted(answering)))
         await self.open()
         own, peers = await self._keeper.peers()
-        pings = {probe: ping for probe, ping in (await self._expected(swap, mtu)).items() if self._has_probe_pod(probe.peer)}
+        pings = {probe: ping for probe, ping in (await self._planned(swap, mtu)).items() if self._has_probe_pod(probe.peer)}
         by_name = {peer.name: peer for peer in peers}
         targets = {ping.address: by_name[probe.peer] for probe, ping in pings.items() if probe.peer in by_name}
         self._may_have_routes = True
@@ -96,7 +104,9 @@ class Probes:
         except NetworkError as error:
             await asyncio.sleep(sum(WAITS))  # as long as any failing round
             return ProbeResult(failed={probe.peer: str(error) for probe in pings}, settling=transport.settling_seconds)
-        return replace(await self._result(pings), settling=transport.settling_seconds)
+        result = await self._result(swap, pings)
+        untried = sorted(answering - {probe.peer for probe in pings})
+        return replace(result, reached=(*result.reached, *untried), settling=transport.settling_seconds)
 
     async def end_trial(self) -> None:
         """Delete the routes of a trial, including those of a killed agent."""
@@ -106,21 +116,20 @@ class Probes:
 
     async def verify(self, swap: str, mtu: int) -> ProbeResult:
         """Probe over the active transport."""
-        excused = {probe.peer for probe, has_passed in (self._baseline(swap) or {}).items() if not has_passed}
-        return replace(await self._result(await self._expected(swap, mtu)), excused=tuple(sorted(excused)))
+        return await self._result(swap, await self._planned(swap, mtu))
 
-    def _baseline(self, swap: str) -> dict[Probe, bool] | None:
+    def _baseline(self, swap: str) -> dict[Probe, bool | str] | None:
         try:
             return {Probe(*probe): has_passed for probe, has_passed in json.loads(self._baseline_file.read_text())[swap]}
         except (FileNotFoundError, KeyError, ValueError):
             return None
 
-    async def _expected(self, swap: str, mtu: int) -> dict[Probe, Ping]:
+    async def _planned(self, swap: str, mtu: int) -> dict[Probe, Ping]:
         baseline = self._baseline(swap) or {}
-        names = {probe.peer for probe in baseline}
         own, peers = await self._keeper.peers()
+        names = partners(own.name, [peer.name for peer in peers if peer.live and not peer.foreign]) | {probe.peer for probe in baseline}
         pings = self._pings(own, [peer for peer in peers if peer.live and peer.name in names], mtu)
-        return {probe: ping for probe, ping in pings.items() if baseline.get(probe)}
+        return {probe: ping._replace(allows_icmp=baseline.get(probe) != BY_UDP) for probe, ping in pings.items()}
 
     def _has_probe_pod(self, name: str) -> bool:
         return follows_directives(self._keeper.nodes.get(name) or {}, "network")
@@ -144,13 +153,17 @@ class Probes:
                 waiting -= await asyncio.to_thread(pod.answered, waiting, seconds)
         return [probe for probe, ping in pings.items() if ping in waiting]
 
-    async def _result(self, pings: Mapping[Probe, Ping]) -> ProbeResult:
+    async def _result(self, swap: str, pings: Mapping[Probe, Ping]) -> ProbeResult:
+        baseline = self._baseline(swap) or {}
+        lost = await self._lost(pings)
         failed: dict[str, str] = {}
-        for probe in await self._lost(pings):
-            address, size = pings[probe]
+        for probe in filter(baseline.get, lost):
+            address, size, _ = pings[probe]
             loss = f"{address} answers small packets but not {size} bytes" if probe.is_full_size else f"no answer from {address}"
             failed.setdefault(probe.peer, loss)
-        return ProbeResult(len({probe.peer for probe in pings} - failed.keys()), failed)
+        excused = {probe.peer for probe in lost} - failed.keys()
+        reached = {probe.peer for probe in pings if probe.is_full_size and probe not in lost} - failed.keys()
+        return ProbeResult(len(reached), failed, tuple(sorted(excused)), reached=tuple(sorted(reached)), uses_udp=True)
 
 
 def _delete_trial_routes() -> None:

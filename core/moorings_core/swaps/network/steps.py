@@ -22,7 +22,8 @@ from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import Steps
 
-from .probe_results import ROUND, UNPROBED, ProbeResult
+from .pod_probes import SKIP_ADVICE, probe, remove_probes, require_pods
+from .probe_results import ROUND, UNPROBED, ProbeResult, isolated_nodes, unconfirmed_nodes
 
 FAILING_ROUNDS = 3
 """A restarting agent leaves probes unanswered in two rounds at most: the second one waits for its report"""
@@ -51,20 +52,28 @@ class NetworkSteps(Steps):
         """Have nodes accept the target, and try it with probes alone."""
         await self.on_nodes(run, Stage.PREPARE, {UNPROBED: Waiver.SKIP_PROBES in run.waivers})
         if Waiver.SKIP_PROBES not in run.waivers:
-            await self._probe(run, Stage.PREPARE)
+            await require_pods(run, unconfirmed_nodes(await self._probe(run, Stage.PREPARE)))
 
     async def verify(self, run: SwapRun) -> None:
-        """Probe by the routes that pods use now."""
+        """Probe by the routes that pods use now. Real pods stand in where agents can't probe."""
         if Waiver.SKIP_PROBES in run.waivers:
             await run.note("not verified by traffic: the swap was forced")
             return
         results = await self._probe(run, Stage.VERIFY)
         if excused := [f"{node} -> {peer}" for node, result in results.items() for peer in result.excused if peer in results]:
-            await run.note(f"not verified, because probes were lost before the swap, too: {some(excused)}")
+            await run.note(f"probes were lost both before and after the swap: {some(excused)}")
         if passed := sum(result.passed for result in results.values()):
             await run.note(f"probes passed on {passed} paths between nodes")
-        elif len(results) > 1:
-            await run.note("not verified by traffic: no node could probe another")
+        if unconfirmed := unconfirmed_nodes(results):
+            ring = sorted(results)
+            partners = {name: ring[position - 1] for position, name in enumerate(ring)}
+            await probe(run, {name: partners[name] for name in unconfirmed}, run.target.backend)
+            await run.note(f"new pods on {some(unconfirmed)} reached other nodes")
+
+    async def roll_back(self, run: SwapRun) -> None:
+        """Remove the probe pods last: a chained plugin that fails ADD may fail DEL, too."""
+        await super().roll_back(run)
+        await remove_probes(run)
 
     def takes_part(self, node: Object) -> bool:
         """Whether a node runs an agent or the standalone CNI."""
@@ -108,12 +117,15 @@ class NetworkSteps(Steps):
             reports = await self.on_nodes(run, stage, {ROUND: secrets.token_hex(4)})
             results = {node: ProbeResult.from_detail(report.detail) for node, report in reports.items()}
             losses = {f"{node} -> {peer}": loss for node in results for peer, loss in results[node].failed.items() if peer in results}
+            isolated = [] if losses else isolated_nodes(results)
+            losses |= dict.fromkeys(isolated, "no full-size probe passes to any node, and none did before the swap")
             if not losses:
                 return results
             streaks = Counter({pair: streaks[pair] + 1 for pair in losses})
             lasting = [f"{pair} ({loss})" for pair, loss in losses.items() if streaks[pair] >= FAILING_ROUNDS]
             if lasting and time.monotonic() - started >= min(run.timeout / 2, max(result.settling for result in results.values())):
-                raise SwapFailed(f"pod traffic does not pass over {run.target.backend}: {some(lasting)}. {ADVICE}")
+                advice = f"{ADVICE}; {SKIP_ADVICE}" if isolated else ADVICE
+                raise SwapFailed(f"pod traffic does not pass over {run.target.backend}: {some(lasting)}. {advice}")
 
 
 def _may_return(node: Object) -> bool:

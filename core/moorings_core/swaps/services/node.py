@@ -10,6 +10,7 @@ import asyncio
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from ipaddress import ip_network
 
 from moorings_core.client.resources import NODES
 from moorings_core.config import backends
@@ -22,6 +23,7 @@ from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.directives import Stage
 from moorings_core.swaps.follower import Assignment, SwapFollower
 from moorings_core.swaps.node_loop import cancel_tasks, follow_assignments, is_ending
+from moorings_core.swaps.probing import has_route
 
 from .probe import probe_addresses
 
@@ -99,6 +101,8 @@ class ProxySwap:
             raise ProxyError(error)
         if directive and directive.stage is Stage.CHECK:
             await asyncio.to_thread(backends.check, "proxy", needed.backend, needed.parameters)
+            ranges = map(ip_network, self._context.config.services.cidrs)
+            return {"unrouted": not any(has_route(str(cidr[1])) for cidr in ranges)}
         if directive and directive.stage is Stage.VERIFY:
             return {"probed": await probe_addresses(directive.detail["addresses"], needed.backend in EXTERNAL_NAMES)}
         return {}

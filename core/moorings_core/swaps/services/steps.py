@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
+import shlex
+from functools import partial
+
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Object
 from moorings_core.ports.proxy import BACKEND, ERROR
 from moorings_core.swaps.backend_swap import SwapFailed
-from moorings_core.swaps.directives import Report, Stage, runs_port
+from moorings_core.swaps.directives import Report, Stage, follows_directives, runs_port
+from moorings_core.swaps.network.pod_probes import SKIP_ADVICE, on_each, remove_probes, require_pods, retried, script_failure
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import Steps
 
+from .probe import PORT, START_FOREIGN
 from .probe_service import create_probe, delete_probe
 
 
@@ -24,19 +29,32 @@ class ServicesSteps(Steps):
         """Whether a node runs an agent or the chart's proxy."""
         return runs_port(node, "services")
 
+    async def check(self, run: SwapRun) -> None:
+        """Also find the nodes that can't probe: they run an earlier release, or have no route to the Service range."""
+        reports = await self.on_nodes(run, Stage.CHECK)
+        earlier = {name for name in reports if not follows_directives(run.nodes.get(name) or {}, "services")}
+        unrouted = {name for name, report in reports.items() if report.detail.get("unrouted")}
+        if earlier or unrouted:
+            await run.remember(probedByPods=sorted(earlier | unrouted))
+
+    async def prepare(self, run: SwapRun) -> None:
+        """Start the new proxy, if it can be verified."""
+        if Waiver.SKIP_PROBES not in run.waivers:
+            await require_pods(run, run.state.get("probedByPods", ()))
+        await super().prepare(run)
+
     async def verify(self, run: SwapRun) -> None:
-        """Have each node connect to a Service through the new proxy."""
+        """Have each node, or else a pod on it, connect to a Service through the new proxy."""
         if Waiver.SKIP_PROBES in run.waivers:
             await run.note("the new proxy was not probed, because the swap is forced")
             return
-        reports = await self.on_nodes(run, Stage.VERIFY, {"addresses": await create_probe(run)})
-        if unrouted := [name for name, report in reports.items() if report.detail.get("probed") == []]:
-            problem = f"the new proxy can't be probed on {some(unrouted)}: no route to the Service range"
-            if run.target.backend in EXTERNAL_NAMES:
-                raise SwapFailed(f"{problem}; add one, or use --skip-probes")
-            await run.note(problem)
-        if earlier := [name for name, report in reports.items() if "probed" not in report.detail]:
-            await run.note(f"not probed, because the agent is of an earlier release: {some(earlier)}")
+        addresses = await create_probe(run)
+        if not addresses:
+            raise SwapFailed(f"neither an API server nor a node has an address in the IP family of Services; {SKIP_ADVICE}")
+        reports = await self.on_nodes(run, Stage.VERIFY, {"addresses": addresses})
+        if unprobed := [name for name, report in reports.items() if not report.detail.get("probed")]:
+            await on_each(run, unprobed, partial(_probe_from_pod, run, addresses[0]))
+            await run.note(f"new pods on {some(unprobed)} reached a Service")
 
     async def retire(self, run: SwapRun) -> None:
         """Remove the probe Service and the old proxy."""
@@ -48,6 +66,7 @@ class ServicesSteps(Steps):
     async def roll_back(self, run: SwapRun) -> None:
         """Remove the new proxy and the probe Service."""
         await super().roll_back(run)
+        await remove_probes(run)
         await delete_probe(run)
 
     def earlier_release(self, run: SwapRun, stage: Stage, node: Object) -> Report | None:
@@ -61,3 +80,10 @@ class ServicesSteps(Steps):
         if annotations.get(ERROR, "").startswith(f"{backend}: "):
             return Report(error=annotations[ERROR])
         return Report() if annotations.get(BACKEND) == backend else None
+
+
+async def _probe_from_pod(run: SwapRun, address: str, node: str) -> None:
+    script = retried(f"timeout 5 nc {shlex.quote(address)} {PORT} </dev/null", "no connection")
+    if failure := await script_failure(run, node, script, run.target.backend):
+        advice = START_FOREIGN if run.target.backend in EXTERNAL_NAMES else ""
+        raise SwapFailed(f"{node}: the new proxy does not serve the probe Service at {address}: {failure}{advice}; {SKIP_ADVICE}")
