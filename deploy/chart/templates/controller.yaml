@@ -37,8 +37,8 @@ rules:
 - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [create, delete]}
 {{- end }}
 {{- if include "moorings.migrates" . }}
-# The pods that verify a node after its drain, or chained plugins.
-- {apiGroups: [""], resources: [pods], verbs: [create, delete]}
+# The pods and Services that verify a node after its drain, or chained plugins.
+- {apiGroups: [""], resources: [pods, services], verbs: [create, delete]}
 - {apiGroups: [""], resources: [events], verbs: [list]}
 {{- end }}
 ---

@@ -12,13 +12,13 @@ def nodes_of(lab):
     return {node["metadata"]["name"]: node for node in lab.get("nodes")["items"]}
 
 
-def install(lab, *, configured=True):
+def install(lab, *, configured=True, hairpin=True):
     """Copy files as the DaemonSets of CNI plugins do: from a pod in the host's network into the usual directories."""
     assert PLUGINS, "install containernetworking-plugins"
     paths = {"from": str(PLUGINS), "plugins": "/opt/cni/bin", "conf": "/etc/cni/net.d"}
     for name, node in nodes_of(lab).items():
         ipam = {"type": "host-local", "subnet": node["spec"]["podCIDR"]}
-        bridge = {"type": "bridge", "isDefaultGateway": True, "hairpinMode": True, "mtu": 1400, "ipam": ipam}
+        bridge = {"type": "bridge", "isDefaultGateway": True, "hairpinMode": hairpin, "mtu": 1400, "ipam": ipam}
         network = json.dumps({"cniVersion": "1.0.0", "name": "reference", "plugins": [bridge]})
         script = "for p in bridge host-local loopback tuning; do cp /from/$p /plugins/.new && mv /plugins/.new /plugins/$p; done"
         script += f"; echo '{network}' > /conf/05-reference.conflist" if configured else ""

@@ -233,3 +233,48 @@ def test_a_service_with_a_budget_loses_no_request_in_either_direction(cluster):
     for load in (first, second):
         assert load.failures == []
         assert load.answered == load.sent > 100
+
+
+@pytest.mark.parametrize("cluster", [("vxlan", 2)], indirect=True)
+def test_a_bridge_without_hairpin_mode_is_rolled_back(cluster):
+    start_swap(cluster, "out", backend="external")
+    until(cluster, "out", waiting_for="the other CNI plugin")
+    reference_cni.add_routes(cluster)
+    reference_cni.install(cluster, hairpin=False)
+    assert "a pod on node-1 does not reach itself" in until(cluster, "out", phase="RolledBack")["message"]
+    assert "network-probe" not in cluster.kubectl("get", "pods,services", "-n", "kube-system").stdout
+
+
+@pytest.mark.parametrize("cluster", [("vxlan", 2)], indirect=True)
+def test_neither_a_swap_nor_its_rollback_takes_the_last_replica(cluster):
+    def ready_replicas():
+        return cluster.get("deployment", "web")["status"].get("readyReplicas")
+
+    def set_settings(verb):
+        cluster.kubectl(verb, "configmap", "settings")
+
+    set_settings("create")
+    apart = "{labelSelector: {matchLabels: {app: NAME}}, topologyKey: kubernetes.io/hostname}"
+    affinity = f"affinity: {{podAntiAffinity: {{requiredDuringSchedulingIgnoredDuringExecution: [{apart}]}}}}"
+    workload = WORKLOAD.replace("containers:", f"{affinity}\n      containers:").replace("KIND", "Deployment").replace("NAME", "web")
+    cluster.apply(workload.replace("command:", "envFrom: [{configMapRef: {name: settings}}], command:"))
+    cluster.kubectl("scale", "deployment/web", "--replicas=2")
+    cluster.wait_for("two replicas", lambda: ready_replicas() == 2)
+    set_settings("delete")
+    start_swap(cluster, "first", backend="external", options={"drainSeconds": 10})
+    until(cluster, "first", waiting_for="the other CNI plugin")
+    reference_cni.add_routes(cluster)
+    reference_cni.install(cluster)
+    message = until(cluster, "first", phase="RolledBack")["message"]
+    assert "the drain of node-1" in message and "default/web" in message
+    assert ready_replicas() == 1
+
+    set_settings("create")
+    cluster.wait_for("two replicas", lambda: ready_replicas() == 2, 60)
+    start_swap(cluster, "second", backend="external", options={"drainSeconds": 15})
+    until(cluster, "second", waiting_for="pods to leave node-2")
+    set_settings("delete")
+    until(cluster, "second", waiting_for="another Ready replica beside default/web")
+    assert ready_replicas() == 1
+    set_settings("create")
+    until(cluster, "second", phase="RolledBack")

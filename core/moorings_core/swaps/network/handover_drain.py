@@ -24,7 +24,7 @@ async def unmanaged_pods(run: SwapRun) -> list[str]:
     return [
         drain.pod_name(pod)
         async for pod in pages_of(run.client, PODS, labels=f"!{LABEL}")
-        if _is_wired(pod) and not _has_controller(pod) and runs_port(run.nodes.get(pod["spec"].get("nodeName", "")) or {}, "network")
+        if is_wired(pod) and not _has_controller(pod) and runs_port(run.nodes.get(pod["spec"].get("nodeName", "")) or {}, "network")
     ]
 
 
@@ -44,7 +44,7 @@ async def empty(run: SwapRun, name: str) -> str:
     seconds = seconds_of(run)
     await run.extend(seconds + run.timeout)
     await run.waiting_for(f"pods to leave {name}")
-    pods = [pod async for pod in pages_of(run.client, PODS, fields=f"spec.nodeName={name}") if _is_wired(pod) and _has_controller(pod)]
+    pods = [pod async for pod in pages_of(run.client, PODS, fields=f"spec.nodeName={name}") if is_wired(pod) and _has_controller(pod)]
     staying = await drain.evict(run.client, drain.plan(name, pods, ()).movable, seconds)
     return some([f"{pod} ({reason})" for pod, reason in staying.items()]) if staying else ""
 
@@ -63,7 +63,8 @@ async def _set_cordon(run: SwapRun, node: Object, mark: str | None) -> None:
     await run.client.patch(NODES, node["metadata"]["name"], "", {"metadata": metadata, "spec": {"unschedulable": True if mark else None}})
 
 
-def _is_wired(pod: Object) -> bool:
+def is_wired(pod: Object) -> bool:
+    """Whether a pod uses the pod network."""
     return not pod["spec"].get("hostNetwork") and pod["status"].get("phase") not in ("Succeeded", "Failed")
 
 

@@ -17,12 +17,15 @@ from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.directives import MAX_ERROR, Report, Stage, report_of, runs_port
 from moorings_core.swaps.health import confirm_health
 from moorings_core.swaps.node_barrier import some
+from moorings_core.swaps.record import time_in
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import Steps
 
 from . import handover_drain
 from .handover import ALL_NODES, MISSING, UP_TO
-from .pod_probes import POLL_SECONDS, NodeDeleted, probe, remove_probes
+from .last_replicas import SINCE, await_replacements
+from .pod_probes import POLL_SECONDS, NodeDeleted, on_each, probe, remove_probes
+from .service_probes import probe_dns, probe_services
 
 T = TypeVar("T")
 RING_NODES = 8
@@ -53,7 +56,7 @@ class HandoverSteps(Steps):
 
     async def prepare(self, run: SwapRun) -> None:
         """Have both networks on all nodes."""
-        await run.remember(absent=sorted(set(_nodes(run)) - set(ready_nodes(run))))
+        await run.remember(absent=sorted(set(_nodes(run)) - set(ready_nodes(run))), **{SINCE: time_in(0)})
         if not _is_rescue(run):
             await self.on_nodes(run, Stage.PREPARE)
         if missing := _missing_plugins(run):
@@ -83,6 +86,8 @@ class HandoverSteps(Steps):
         """Probe once more, now that nothing of moorings helps a foreign plugin."""
         await self.on_nodes(run, Stage.VERIFY)
         await probe_ring(run, run.target.backend)
+        if Waiver.SKIP_PROBES not in run.waivers:
+            await _despite_deleted_nodes(partial(_probe_first_node, run))
 
     async def retire(self, run: SwapRun) -> None:
         """End the sharing of nodes. What a foreign plugin has installed is not ours to delete."""
@@ -114,13 +119,20 @@ class HandoverSteps(Steps):
             await run.waiting_for(f"{name} to be Ready")
             await asyncio.sleep(1)
         partner = await _despite_deleted_nodes(partial(_probe_moved_node, run, name))
+        probes_services = partner == name and Waiver.SKIP_PROBES not in run.waivers
+        if probes_services:
+            await on_each(run, [name], partial(probe_services, run))
         await handover_drain.uncordon(run, name)
         # Across a partition, pods may not be Ready before all have moved. The verification still waits for them.
         if Waiver.ALLOW_PARTITION not in run.waivers:
             await confirm_health(run, f"the drain of {name}", handover_drain.seconds_of(run))
+            if probes_services:  # only now, because the drain may have evicted the DNS servers
+                await on_each(run, [name], partial(probe_dns, run))
         await run.note(f"{name} uses {run.target.backend}; a new pod there reached one on {partner}")
 
     async def _move_back(self, run: SwapRun, name: str) -> None:
+        if name in ready_nodes(run) and Waiver.SKIP_HEALTH_CHECK not in run.waivers:
+            await await_replacements(run, name)
         # Pods on a broken network may never satisfy their budget, and the cluster must not stay split.
         if name in ready_nodes(run) and (staying := await handover_drain.empty(run, name)):
             await run.note(f"restarted in place for the rollback: {staying}")
@@ -157,6 +169,11 @@ async def _probe_moved_node(run: SwapRun, name: str) -> str:
     if partner == name and unmoved and Waiver.ALLOW_PARTITION not in run.waivers:
         await probe(run, {unmoved[0]: name}, "both networks", SPLIT_ADVICE)
     return partner
+
+
+async def _probe_first_node(run: SwapRun) -> None:
+    for work in (probe_services, probe_dns):
+        await on_each(run, ready_nodes(run)[:1], partial(work, run))
 
 
 async def _probe_sample(run: SwapRun, network: str) -> None:
