@@ -10,6 +10,7 @@ import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 
 from moorings_core import problems
 from moorings_core.client.events import EventRecorder
@@ -29,6 +30,7 @@ from moorings_core.pod_network.announcements import (
     view_of,
 )
 from moorings_core.pod_network.peer_cache import PeerCache
+from moorings_core.pod_network.transport_calls import TransportCalls
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.errors import ApiError, reason_of
 from moorings_core.ports.network import (
@@ -83,6 +85,7 @@ class TransportKeeper:
         self._standby: NetworkConfig | None = None
         self._chosen: tuple[NetworkConfig, NetworkConfig | None] = self._active, None
         self._pod_configs: list[NetworkConfig] = []
+        self._calls = TransportCalls()
         self._turn = asyncio.Lock()
         self._is_current = False
         """A cycle has acted on the latest choice"""
@@ -117,6 +120,7 @@ class TransportKeeper:
         """Set what to work towards."""
         if (active, standby) != self._chosen:
             self._chosen = active, standby
+            self._calls.hurry()
             self._is_current = False
             self._wake.set()
 
@@ -192,10 +196,13 @@ class TransportKeeper:
 
     def _adopt_choice(self) -> None:
         """Chosen transports whose parameters have changed are created again. One that is leaving keeps those it ran with."""
+        self._calls.resume()
         if self._chosen == (self._active, self._standby):
             return
         self._active, self._standby = self._chosen
         self._refused.clear()
+        if self._calls.hung:
+            self._due = 0.0  # a cancelled call may have done a part of its work
         for name in self._names & self._transports.keys():
             if self._created_with.get(name) != self._configs_of(name):
                 del self._transports[name]
@@ -207,7 +214,7 @@ class TransportKeeper:
         if self._pods and configs != self._pod_configs:
             self._pod_configs = []
             try:
-                await self._pods.configure(configs[0], configs[1:])
+                await self._calls.call(PODS, partial(self._pods.configure, configs[0], configs[1:]))
             except Exception as error:  # as in `_try`
                 self._note_error(PODS, error)
                 return
@@ -289,7 +296,7 @@ class TransportKeeper:
         if name in self._broken:
             return True  # what it has in the kernel is unknown, so the change waits for the retry
         try:
-            done = await transport.change_peers(change, carries=name == self._actual.sends)
+            done = await self._calls.call(name, partial(transport.change_peers, change, carries=name == self._actual.sends))
         except Unreachable as error:
             self._note_error(name, error)
             return True
@@ -321,8 +328,10 @@ class TransportKeeper:
     async def _accept_and_carry(self, transport: Transport) -> None:
         try:
             await transport.accept(*self._peers())
-        finally:
+        except Exception:  # not after a cancellation
             await transport.carry(*self._peers())
+            raise
+        await transport.carry(*self._peers())
 
     async def _do(self, step: SwapStep) -> SwapStep:
         """Do a step; return it with what failed taken out of what is announced."""
@@ -348,7 +357,8 @@ class TransportKeeper:
                 log.info("transport withdrawn", transport=name)
                 self._actual.accepts.discard(name)
                 self._transports.pop(name, None)
-        self._errors = {name: words for name, words in self._errors.items() if name in step.announce_accepts | {PODS}}
+        reported = step.announce_accepts | {PODS} | (self._actual.accepts & self._calls.hung.keys())
+        self._errors = {name: words for name, words in self._errors.items() if name in reported}
         self._refused &= self._errors.keys()
         return SwapStep(announce_accepts=step.announce_accepts - failed, announce_sends=sends)
 
@@ -373,7 +383,7 @@ class TransportKeeper:
         A node that has no other way to its peers takes one that leads to some of them: a single wrong Node must not keep new nodes out.
         """
         try:
-            await work(self._transport(name))
+            await self._calls.call(name, partial(work, self._transport(name)))
         except Exception as error:  # a transport of any package: whatever it raises must not end the node's network
             self._note_error(name, error)
             self._retry_at = time.monotonic() + RETRY

@@ -11,7 +11,7 @@ async with SwapFollower(client, "dns", node) as follower:
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Self, TypeVar
@@ -27,6 +27,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object
+from moorings_core.supervise import until
 
 from . import passwords
 from .choice import Choice, Section, config_of
@@ -69,6 +70,8 @@ class SwapFollower:
         self._node = node
         self._configs = cluster_file_informer(client)
         self._configs.on_change(lambda old, new: self.changed.set())
+        self._redirected = asyncio.Event()
+        self._configs.on_change(self._note_directive)
         self._assignment: Assignment | None = None
         self._version = ""
         self._report: Report | None = None
@@ -112,6 +115,20 @@ class SwapFollower:
         if report != self._report:
             self._report = report
             self._reporting = asyncio.create_task(self._send(self._reporting))
+
+    async def during(self, directive: Directive, work: Coroutine[None, None, object]) -> None:
+        """Await work for a directive, and cancel it when another replaces that."""
+        if self._directive_id(self.config_map) == directive.id:
+            self._redirected.clear()
+        await until(self._redirected, work)
+
+    def _note_directive(self, old: Object | None, new: Object | None) -> None:
+        if self._directive_id(old) != self._directive_id(new):
+            self._redirected.set()
+
+    def _directive_id(self, config_map: Object | None) -> str:
+        directive = directive_of(config_map or {}, self._port)
+        return directive.id if directive else ""
 
     async def _send(self, previous: asyncio.Task[object] | None) -> None:
         if previous is not None:

@@ -10,6 +10,7 @@ from weakref import WeakSet
 
 from moorings_core import problems
 from moorings_core.backoff import Backoff
+from moorings_core.config.backend_calls import STOP_SECONDS, await_end
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import first_cause, reason_of
 from moorings_core.supervise import STABLE_SECONDS
@@ -19,7 +20,7 @@ from .follower import Assignment, SwapFollower
 log = get_logger(__name__)
 RETRY_FIRST = 0.2
 RETRY_MOST = 10.0
-_cancelled: WeakSet[asyncio.Task[None]] = WeakSet()
+_cancelled: WeakSet[asyncio.Task[object]] = WeakSet()
 
 
 class NodeBackends(Protocol):
@@ -45,16 +46,16 @@ async def follow_assignments(follower: SwapFollower, port: NodeBackends, compone
                 problems.clear(component, "backend")
 
 
-async def cancel_tasks(tasks: Collection[asyncio.Task[None]]) -> None:
-    """Cancel tasks and wait for their end. If the caller is cancelled meanwhile, their clean-up goes on undisturbed."""
+async def cancel_tasks(tasks: Collection[asyncio.Task[object]]) -> None:
+    """Cancel tasks and wait a limited time for their end. If the caller is cancelled meanwhile, their clean-up goes on undisturbed."""
     for task in tasks:
         if not is_ending(task):
             _cancelled.add(task)
             task.cancel()
-    await asyncio.shield(asyncio.gather(*tasks, return_exceptions=True))
+    await await_end(tasks, STOP_SECONDS)
 
 
-def is_ending(task: asyncio.Task[None]) -> bool:
+def is_ending(task: asyncio.Task[object]) -> bool:
     """Whether a task has ended, or `cancel_tasks` has told it to.
 
     `Task.cancelling` does not tell: it also counts a task's own `asyncio.timeout` that has just expired, after which the task goes on.

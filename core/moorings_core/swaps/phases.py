@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
+from functools import partial
 from typing import NamedTuple
 
 from moorings_core.api.config_passwords import write_passwords
@@ -12,18 +13,20 @@ from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CONFIG_MAPS, NODES
+from moorings_core.config.backend_calls import call_backend
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.limits import MAX_LOSS_OBJECTS
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound, first_cause, reason_of
 from moorings_core.ports.simulation import REAL_NODES
-from moorings_core.supervise import in_own_task
+from moorings_core.supervise import in_own_task, until
 
 from . import health, passwords, stored_file
 from .backend_swap import CANCELLED, STEP_FAILED, TIMED_OUT, Phase, Status, SwapFailed, section_of, target_of
 from .choice import Choice
 from .directives import annotation
 from .forecast import forecast
+from .node_loop import cancel_tasks
 from .record import SwapRecord, time_in
 from .run import MAX_NOTES, SwapRun
 from .steps import CLEANUP_SECONDS, ServerSteps, Steps
@@ -129,13 +132,17 @@ class SwapLeader:
             kept = {} if self._record.spec.get("replace") else section.split_passwords(source)[1]
             target = section.with_passwords(target, kept | passwords.of_side(name, "target", secret))
             text = section.write(text, source)
-            target = await asyncio.to_thread(checked_target, section, text, target)
-            warnings = await asyncio.to_thread(new_warnings, section, text, target)
+            validation = call_backend(target.backend, partial(self._validated, text, target))
+            validated = await until(self._cancelled, validation)
         except Exception as error:  # validation calls backends of any package, and a swap that can't begin would block its queue
             if isinstance(error, ApiError) and not isinstance(error, NotFound):
                 raise
             await self._enter(Phase.REFUSED, {"reason": STEP_FAILED, "message": reason_of(error)[:MAX_MESSAGE]})
             return
+        if validated is None:
+            await self._enter(Phase.REFUSED, {"reason": CANCELLED, "message": "the swap was cancelled"})
+            return
+        target, warnings = validated
         source, of_source = section.split_passwords(source)
         target, of_target = section.split_passwords(target)
         if of_source or of_target:
@@ -146,6 +153,10 @@ class SwapLeader:
         if stored != in_use:
             status["state"] = {"stored": section.split_passwords(stored)[0].to_json()}
         await self._enter(Phase.CHECKING, status)
+
+    def _validated(self, text: str, target: Choice) -> tuple[Choice, list[str]]:
+        target = checked_target(self._section, text, target)
+        return target, new_warnings(self._section, text, target)
 
     async def _choice(self, side: passwords.Side) -> Choice:
         own = passwords.of_side(self._record.name, side, await read_passwords(self._client))
@@ -180,9 +191,7 @@ class SwapLeader:
                 await asyncio.wait((working, cancelling), timeout=self._record.seconds_left, return_when=asyncio.FIRST_COMPLETED)
             return working.result()
         finally:
-            working.cancel()
-            cancelling.cancel()
-            await asyncio.gather(working, cancelling, return_exceptions=True)
+            await cancel_tasks([working, cancelling])
 
     async def _enter(self, phase: Phase, changes: Status) -> None:
         if phase.is_final:

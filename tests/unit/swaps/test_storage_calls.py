@@ -7,10 +7,11 @@ from types import SimpleNamespace
 import pytest
 
 from moorings_core.client.resources import BACKEND_SWAPS
+from moorings_core.config import backend_calls
 from moorings_core.config.backends import BrokenBackend
 from moorings_core.ports.objects import name_of
 from moorings_core.swaps.requests import create_swap, run_swap
-from moorings_core.swaps.storage import backend_calls, node
+from moorings_core.swaps.storage import node
 from moorings_core.swaps.storage.steps import StorageSteps
 from moorings_testing import until
 

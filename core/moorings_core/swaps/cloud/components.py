@@ -6,8 +6,10 @@ import asyncio
 import json
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 
 from moorings_core.client.cloud_view import CloudView
+from moorings_core.config.backend_calls import call_backend, run_component
 from moorings_core.config.backends import create, load
 from moorings_core.ports.backend import Component
 from moorings_core.ports.cluster import CloudConfig
@@ -24,7 +26,7 @@ async def component_of(context: NodeContext | ServerContext, cloud: CloudConfig,
 
 
 async def _component_with(view: CloudView, context: NodeContext | ServerContext, cloud: CloudConfig) -> Component | None:
-    await asyncio.to_thread(load, "cloud", cloud.backend)  # an import may take long
+    await call_backend(cloud.backend, partial(load, "cloud", cloud.backend))  # an import may take long
     return create("cloud", cloud.backend, replace(context, client=view, config=replace(context.config, cloud=cloud)), cloud.parameters)
 
 
@@ -33,13 +35,13 @@ async def run_cloud(
 ) -> None:
     """Run a cloud's component until cancelled; where it has none, do nothing until then."""
     component = await component_of(context, cloud, leaving=leaving)
-    await (asyncio.Event().wait() if component is None else elect(component.run)())
+    await (asyncio.Event().wait() if component is None else run_component(cloud.backend, elect(component.run)()))
 
 
 async def run_on_node(context: NodeContext, cloud: CloudConfig, view: CloudView) -> None:
     """Like `run_cloud`, with a view that the caller keeps up to date."""
     component = await _component_with(view, context, cloud)
-    await (asyncio.Event().wait() if component is None else component.run())
+    await (asyncio.Event().wait() if component is None else run_component(cloud.backend, component.run()))
 
 
 def cloud_of(choice: Choice) -> CloudConfig:

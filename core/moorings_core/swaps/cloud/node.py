@@ -33,7 +33,7 @@ class NodeClouds:
                     assignment = await follower.assignment()
                     if not follower.changed.is_set():  # otherwise the annotations are newer than the assignment
                         await components.keep(self._wanted(read_choice(follower.config_map), assignment))
-                        await follower.report(assignment, await self._refusal(assignment))
+                        await follower.report(assignment, await self._refusal(follower, assignment))
                     await follower.changed.wait()
         finally:
             await components.keep({})
@@ -59,10 +59,10 @@ class NodeClouds:
         view.is_in_use = is_in_use
         return view
 
-    async def _refusal(self, assignment: Assignment) -> str:
+    async def _refusal(self, follower: SwapFollower, assignment: Assignment) -> str:
         if assignment.directive and assignment.stage is Stage.CHECK:
             try:
-                await component_of(self._context, cloud_of(assignment.directive.target))
+                await follower.during(assignment.directive, component_of(self._context, cloud_of(assignment.directive.target)))
             except Exception as error:  # a backend of any package
                 return reason_of(error)
         return ""

@@ -12,6 +12,7 @@ from dataclasses import replace
 from functools import partial
 
 from moorings_core.client.resources import CONFIG_MAPS
+from moorings_core.config.backend_calls import await_backend
 from moorings_core.config.cloud_choice import LEAVING, CloudChoice, read_choice, written_list
 from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.config.parameters import is_routed_outside
@@ -23,12 +24,14 @@ from moorings_core.ports.server import ServerContext
 from moorings_core.supervise import ChangingComponents, Run, supervise
 from moorings_core.swaps.directives import Stage
 from moorings_core.swaps.follower import Assignment, SwapFollower
+from moorings_core.swaps.node_loop import cancel_tasks
 
 from .components import component_of, identity, run_cloud, with_passwords
 from .departure import Departure
 from .marks import unmark
 
 LEASE = "cloud-controller-manager"
+REMOVAL_SECONDS = 900.0
 LINGER_SECONDS = 10.0
 """How long a component goes on after its last Service where it can't say when it is done: `metal` deletes Leases"""
 Elect = Callable[[str, Run], Run]
@@ -102,7 +105,6 @@ async def _empty(component: Component, backend: str, departure: Departure) -> No
         if not isinstance(component, OwnsResources):
             await asyncio.sleep(LINGER_SECONDS)
     finally:
-        working.cancel()
-        await asyncio.gather(working, return_exceptions=True)
+        await cancel_tasks([working])
     if isinstance(component, OwnsResources):
-        await component.remove_all()
+        await await_backend(backend, component.remove_all(), REMOVAL_SECONDS)

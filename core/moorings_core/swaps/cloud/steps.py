@@ -8,6 +8,7 @@ from collections.abc import Mapping
 
 from moorings_core.client.cloud_view import addresses_by_cloud, ingress_of
 from moorings_core.client.resources import CONFIG_MAPS, SERVICES
+from moorings_core.config.backend_calls import await_backend
 from moorings_core.config.cloud_choice import DRAIN, ERROR, IN_USE, LEAVING, CloudChoice, read_choice, written, written_list
 from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.config.parameters import declaration
@@ -66,7 +67,7 @@ class CloudSteps(ServerSteps):
         component = await self._component(cloud_of(run.target))
         if isinstance(component, ChecksAccess):
             await run.waiting_for(f"an answer of {run.target.backend}")
-            await component.check_access()
+            await await_backend(run.target.backend, component.check_access())
         await super().check(run)
 
     async def prepare(self, run: SwapRun) -> None:

@@ -10,11 +10,14 @@ import asyncio
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 
 from moorings_core.client.resources import ENDPOINT_SLICES
 from moorings_core.config import backends
+from moorings_core.config.backend_calls import call_backend
 from moorings_core.config.resolv_conf import Upstream
+from moorings_core.polling import Attempts
 from moorings_core.ports import dns
 from moorings_core.ports.backend import EXTERNAL_NAMES, Component
 from moorings_core.ports.dns import EndpointRole, ReconfigurableDns
@@ -30,6 +33,7 @@ from moorings_core.swaps.probing import has_route
 from .probe import configured_upstreams, probe_server, probe_upstreams
 
 POLL_SECONDS = 0.1
+PUBLISH_SECONDS = 45.0
 LINGER_SECONDS = 2.0
 """How long a server answers after its endpoint is withdrawn. kube-proxy confirms nothing, and syncs at most once a second"""
 
@@ -105,7 +109,7 @@ class DnsSwap:
 
     async def _check(self, assignment: Assignment, directive: Directive) -> None:
         target = directive.target
-        await asyncio.to_thread(backends.check, "dns", target.backend, target.parameters)
+        await call_backend(target.backend, partial(backends.check, "dns", target.backend, target.parameters))
         if any(directive.source.settings.get(name) != target.settings.get(name) for name in ("upstreams", "resolvConf")):
             own = [*self._context.addresses, self._cluster_ip]
             upstreams = await asyncio.to_thread(configured_upstreams, assignment.config(target).services.dns, own)
@@ -143,21 +147,24 @@ class DnsSwap:
         address = await self._published(server)
         if not is_target:
             return []
+        if address is None and not server.task.done():
+            raise SwapFailed(f"the DNS backend {server.backend} has not published its endpoint after {PUBLISH_SECONDS:g}s")
         if address is None:
             server.task.result()
             raise SwapFailed(f"the DNS backend {server.backend} exited unexpectedly")
         return [address]
 
     async def _published(self, server: _Server) -> Upstream | None:
-        """Wait until the node's slice shows the server's role, and return its address; None if the server has ended."""
+        """Wait until the node's slice shows the server's role, and return its address; None if the server has ended or hangs."""
         fields = f"metadata.name={dns.slice_name(self._context.name)}"
-        while not server.task.done():
+        async for _ in Attempts(PUBLISH_SECONDS, POLL_SECONDS):
+            if server.task.done():
+                break
             with suppress(ApiError, OSError):
                 for piece in (await self._context.client.list(ENDPOINT_SLICES, dns.NAMESPACE, fields=fields)).items:
                     for endpoint in piece.get("endpoints") or ():
                         if endpoint.get("conditions") == server.role.conditions:
                             return endpoint["addresses"][0], piece["ports"][0]["port"]
-            await asyncio.wait([server.task], timeout=POLL_SECONDS)
         return None
 
     def _context_of(self, assignment: Assignment, choice: Choice) -> NodeContext:

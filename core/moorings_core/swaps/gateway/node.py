@@ -10,11 +10,13 @@ import asyncio
 from collections.abc import Coroutine
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 
 from moorings_core import problems
 from moorings_core.backoff import Backoff
 from moorings_core.client.resources import NODES
 from moorings_core.config import backends
+from moorings_core.config.backend_calls import await_backend, call_backend
 from moorings_core.kernel import sysctl
 from moorings_core.log import get_logger
 from moorings_core.ports.backend import Component
@@ -27,6 +29,7 @@ from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.directives import Stage
 from moorings_core.swaps.follower import Assignment, SwapFollower
+from moorings_core.swaps.node_loop import cancel_tasks
 
 from .journal import TRIAL, Journal
 from .standby import standby_parameters
@@ -69,8 +72,7 @@ class GatewaySwap:
             while replace(await follower.assignment(), text=assignment.text) == assignment:
                 await follower.changed.wait()
         finally:
-            following.cancel()
-            await asyncio.gather(following, return_exceptions=True)
+            await cancel_tasks([following])
 
     async def _follow(self, follower: SwapFollower, assignment: Assignment) -> None:
         delay = RETRY_FIRST
@@ -140,8 +142,7 @@ class GatewaySwap:
     async def _end_component(self) -> None:
         self._choice = None
         if self._task:
-            self._task.cancel()
-            await asyncio.wait([self._task])
+            await cancel_tasks([self._task])
 
     async def _withdraw_others(self, *, is_forced: bool) -> None:
         """Outside a swap nobody rolls back, so a predecessor goes even if the active one fails: it may hold the ports."""
@@ -167,16 +168,16 @@ class GatewaySwap:
     async def _withdraw(self, directory: str) -> None:
         backend = self._journal.entries[directory].backend
         if component := self._swappable(directory):
-            await component.withdraw()
+            await await_backend(backend, component.withdraw())
         elif backend in backends.installed("gateway") and (clean_up := getattr(backends.load("gateway", backend), "clean_up", None)):
-            await asyncio.to_thread(clean_up, self._context.run / directory / RUN_DIRECTORY)
+            await call_backend(backend, partial(clean_up, self._context.run / directory / RUN_DIRECTORY))
         self._components.pop(directory, None)
         self._journal.remove(directory)
 
     async def _check(self, target: Choice) -> None:
-        await asyncio.to_thread(backends.load, "gateway", target.backend)
+        await call_backend(target.backend, partial(backends.load, "gateway", target.backend))
         if await self._is_selected(target):
-            await asyncio.to_thread(backends.check, "gateway", target.backend, target.parameters)
+            await call_backend(target.backend, partial(backends.check, "gateway", target.backend, target.parameters))
 
     async def _try_out(self, target: Choice) -> None:
         """Run the target where no client gets to it."""
@@ -195,7 +196,7 @@ class GatewaySwap:
             await asyncio.sleep(RETRY_FIRST)
 
     async def _create(self, choice: Choice, directory: str) -> Component | None:
-        await asyncio.to_thread(backends.load, "gateway", choice.backend)
+        await call_backend(choice.backend, partial(backends.load, "gateway", choice.backend))
         config = replace(self._context.config, gateway=GatewayConfig(choice.backend, choice.parameters))
         context = replace(self._context, config=config, run=self._context.run / directory)
         if directory == TRIAL:

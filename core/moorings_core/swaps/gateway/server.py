@@ -8,6 +8,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
+from moorings_core.config.backend_calls import call_backend, run_component
 from moorings_core.config.backends import create, load
 from moorings_core.ports.client import Client
 from moorings_core.ports.gateway import SwappableController
@@ -43,8 +44,8 @@ class GatewaySwap:
     async def _serve(self, assignment: Assignment) -> None:
         choice = assignment.active
         await self.grant()
-        await asyncio.to_thread(load, "gateway", choice.backend)
+        await call_backend(choice.backend, partial(load, "gateway", choice.backend))
         component = create("gateway", choice.backend, ServerContext(self.own, assignment.config(choice)), choice.parameters)
         if isinstance(component, SwappableController):
             component.stand_by(standby_parameters(assignment))
-        await (self.elect(component.run)() if component else asyncio.Event().wait())
+        await (run_component(choice.backend, self.elect(component.run)()) if component else asyncio.Event().wait())

@@ -5,7 +5,9 @@ from __future__ import annotations
 import asyncio
 import re
 from contextlib import suppress
+from functools import partial
 
+from moorings_core.config.backend_calls import call_backend
 from moorings_core.config.backends import create, load
 from moorings_core.ports.gateway import SwappableController, moves_listeners
 from moorings_core.ports.proxy import HEALTH_PORT
@@ -84,7 +86,7 @@ async def _check_ports(run: SwapRun) -> None:
 
 
 async def _controller(run: SwapRun, choice: Choice) -> SwappableController | None:
-    await asyncio.to_thread(load, "gateway", choice.backend)
+    await call_backend(choice.backend, partial(load, "gateway", choice.backend))
     component = create("gateway", choice.backend, ServerContext(run.client, await run.config(choice)), choice.parameters)
     return component if isinstance(component, SwappableController) else None
 

@@ -15,6 +15,7 @@ from functools import partial
 from moorings_core import atomic_files, problems
 from moorings_core.client.resources import NODES
 from moorings_core.config import backends
+from moorings_core.config.backend_calls import call_backend
 from moorings_core.pod_network.transport_keeper import TransportKeeper, create_transport
 from moorings_core.ports.backend import EXTERNAL_NAMES, Preflight
 from moorings_core.ports.errors import ApiError, MooringsError, reason_of
@@ -24,6 +25,7 @@ from moorings_core.ports.runtime import NamesCniNetwork, Runtime
 from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.directives import Directive, Stage
 from moorings_core.swaps.follower import Assignment, SwapFollower
+from moorings_core.swaps.node_loop import cancel_tasks
 
 from .handover import MISSING, bridged_peers, involves_external, is_external, is_mixed
 from .node import NetworkSwap
@@ -46,8 +48,7 @@ class _Slot:
 
     async def set(self, key: object = None, run: Callable[[], Coroutine[None, None, None]] | None = None) -> None:
         if self._task:
-            self._task.cancel()
-            await asyncio.wait([self._task])
+            await cancel_tasks([self._task])
         self.key = key
         self._task = self._tasks.create_task(run()) if run else None
 
@@ -95,7 +96,8 @@ class NodeNetwork:
             return await self._run_own(assignment)
         try:
             if assignment.directive and assignment.stage is Stage.CHECK:
-                await asyncio.to_thread(self._check, assignment, assignment.directive)
+                check = partial(self._check, assignment, assignment.directive)
+                await self._follower.during(assignment.directive, call_backend(assignment.directive.target.backend, check))
             if not await self._apply(assignment):
                 return False
         except ApiError:
@@ -170,7 +172,7 @@ class NodeNetwork:
     async def _clear(self, external: ExternalNetwork) -> None:
         await self._routing.set()
         await self._wiring.set()
-        await asyncio.to_thread(external.clear)
+        await call_backend(EXTERNAL_NAMES[0], external.clear)
 
     @asynccontextmanager
     async def _rewiring(self, *, to_external: bool) -> AsyncIterator[None]:

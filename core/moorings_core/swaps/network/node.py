@@ -6,10 +6,13 @@ import asyncio
 import time
 from collections.abc import Mapping
 from dataclasses import asdict, replace
+from functools import partial
 from typing import Any
 
 from moorings_core.client.cluster_file_informer import cluster_file_informer
 from moorings_core.config import backends
+from moorings_core.config.backend_calls import call_backend
+from moorings_core.pod_network.transport_calls import CALL_SECONDS
 from moorings_core.pod_network.transport_keeper import TransportKeeper, create_transport
 from moorings_core.ports.backend import Preflight
 from moorings_core.ports.cluster import NetworkConfig
@@ -72,6 +75,7 @@ class NetworkSwap:
             await follower.changed.wait()
 
     async def _follow(self, follower: SwapFollower) -> None:
+        self._follower = follower
         self._keeper.on_progress = follower.changed.set
         entered: Assignment | None = None
         report: Report | None = None
@@ -130,19 +134,19 @@ class NetworkSwap:
         target = self._config(assignment, directive.target)
         pods = None if directive.detail.get(UNPROBED) else self._pods
         if directive.stage is Stage.CHECK:
-            await asyncio.to_thread(self._check, source, target)
+            await self._follower.during(directive, call_backend(target.backend, partial(self._check, source, target)))
             if pods:
                 await self._probes.open()
             return Report()
         if directive.stage is Stage.PREPARE:
             if pods:
-                await self._probes.take_baseline(directive.swap, lambda: pods.pod_mtu(source))
+                await self._probes.take_baseline(directive.swap, partial(_pod_mtu, pods, source))
             self._choose(assignment)
         if not self._has_settled(source if directive.stage in (Stage.REVERT, Stage.DISCARD) else target):
             return None
         if not pods or ROUND not in directive.detail:
             return Report()
-        mtu = await asyncio.to_thread(pods.pod_mtu, target)
+        mtu = await _pod_mtu(pods, target)
         if directive.stage is Stage.PREPARE:
             return Report(detail=asdict(await self._probes.trial(directive.swap, mtu, create_transport(self._context, target))))
         return Report(detail=asdict(await self._probes.verify(directive.swap, mtu)))
@@ -164,3 +168,7 @@ class NetworkSwap:
             if not isinstance(transport, StandbyTransport) or time.monotonic() - self._stage_started >= transport.settling_seconds:
                 raise NetworkError(obstacle)
         return self._keeper.has_settled(config.backend)
+
+
+async def _pod_mtu(pods: ReconfigurableNetwork, config: NetworkConfig) -> int:
+    return await call_backend(config.backend, partial(pods.pod_mtu, config), CALL_SECONDS)

@@ -8,13 +8,15 @@ from __future__ import annotations
 
 import asyncio
 import json
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 from ipaddress import ip_address
 from typing import NamedTuple
 
+from moorings_core.config.backend_calls import await_backend
 from moorings_core.kernel import rtnetlink
 from moorings_core.pod_network.probe_pod import Ping, ProbePod, echo, probe_addresses
+from moorings_core.pod_network.transport_calls import CALL_SECONDS
 from moorings_core.pod_network.transport_keeper import TransportKeeper
 from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError, Peer, StandbyTransport, Transport
 from moorings_core.ports.node import NodeContext
@@ -75,10 +77,10 @@ class Probes:
             self._pod.close()
             self._pod = None
 
-    async def take_baseline(self, swap: str, mtu: Callable[[], int]) -> None:
+    async def take_baseline(self, swap: str, mtu: Callable[[], Awaitable[int]]) -> None:
         """Record which probes pass now, once per swap. It is a file because a restarted agent could not measure it again."""
         if self._baseline(swap) is None:
-            pings = await self._planned(swap, await asyncio.to_thread(mtu))
+            pings = await self._planned(swap, await mtu())
             without_udp = await self._lost({probe: ping._replace(allows_icmp=False) for probe, ping in pings.items()})
             lost = await self._lost({probe: pings[probe] for probe in without_udp})
             outcomes = dict.fromkeys(pings, BY_UDP) | {probe: probe not in lost for probe in without_udp}
@@ -100,7 +102,7 @@ class Probes:
         targets = {ping.address: by_name[probe.peer] for probe, ping in pings.items() if probe.peer in by_name}
         self._may_have_routes = True
         try:
-            await transport.route_probes(own, targets)
+            await await_backend(transport.name, transport.route_probes(own, targets), CALL_SECONDS)
         except NetworkError as error:
             await asyncio.sleep(sum(WAITS))  # as long as any failing round
             return ProbeResult(failed={probe.peer: str(error) for probe in pings}, settling=transport.settling_seconds)

@@ -10,10 +10,12 @@ import asyncio
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from ipaddress import ip_network
 
 from moorings_core.client.resources import NODES
 from moorings_core.config import backends
+from moorings_core.config.backend_calls import STOP_SECONDS, call_backend
 from moorings_core.log import get_logger
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.errors import ApiError, first_cause, reason_of
@@ -29,6 +31,8 @@ from .probe import probe_addresses
 
 log = get_logger(__name__)
 RETRY_SECONDS = 0.5
+OUTGOING_SECONDS = 10.0
+"""How long a stage waits for the backend that it leads away from"""
 Make = Callable[[str], ProxyComponent]
 
 
@@ -38,11 +42,11 @@ class _Proxy:
     component: ProxyComponent
     task: asyncio.Task[None]
 
-    async def wait(self, event: asyncio.Event) -> None:
-        """Wait for an event, or for the end of the backend."""
+    async def wait(self, event: asyncio.Event, seconds: float | None) -> None:
+        """Wait for an event, the end of the backend, or the end of the time."""
         waiting = asyncio.create_task(event.wait())
         try:
-            await asyncio.wait((waiting, self.task), return_when=asyncio.FIRST_COMPLETED)
+            await asyncio.wait((waiting, self.task), timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
         finally:
             waiting.cancel()
 
@@ -60,6 +64,8 @@ class ProxySwap:
         self._markers = context.root / "proxies"
         self._running: dict[str, _Proxy] = {}
         self._leaving: dict[str, _Proxy] = {}
+        self._hung: set[str] = set()
+        """Backends whose removal was given up"""
 
     async def run(self) -> None:
         """Serve and follow swaps until cancelled."""
@@ -87,28 +93,31 @@ class ProxySwap:
         directive = assignment.directive
         # Two sets of parameters of one backend share its state in the kernel, so only the active one runs.
         wanted = {choice.backend: choice for choice in (assignment.standby, assignment.active) if choice}
-        failures = {name: reason for name, choice in reversed(wanted.items()) if (reason := await self._serve(choice))}
+        # A source that fails or hangs must not hold up the swap that replaces it.
+        is_forward = assignment.stage not in (Stage.REVERT, Stage.DISCARD)
+        needed = directive.target if directive and is_forward else assignment.active
+        failures = {name: reason for name, choice in reversed(wanted.items()) if (reason := await self._serve(choice, choice == needed))}
         if assignment.active.backend not in failures:
             await self._remove({marker.name for marker in self._markers.iterdir()} - wanted.keys())
         elif any(not task.done() for task in self.tasks()):
             await self._remove(failures)
-        error = "; ".join(f"{name}: {reason}" for name, reason in failures.items())
+        reasons = failures | dict.fromkeys(sorted(self._hung), "its removal hangs, so its rules may remain: restart the agent")
+        error = "; ".join(f"{name}: {reason}" for name, reason in reasons.items())
         await self._announce(None if assignment.active.backend in failures else assignment.active.backend, error)
-        # A source that fails must not hold up the swap that replaces it.
-        is_forward = assignment.stage not in (Stage.REVERT, Stage.DISCARD)
-        needed = directive.target if directive and is_forward else assignment.active
         if needed.backend in failures and (needed == wanted[needed.backend]):
             raise ProxyError(error)
+        if directive and directive.stage is Stage.RETIRE and directive.source.backend in self._hung:
+            raise ProxyError(error)
         if directive and directive.stage is Stage.CHECK:
-            await asyncio.to_thread(backends.check, "proxy", needed.backend, needed.parameters)
+            await call_backend(needed.backend, partial(backends.check, "proxy", needed.backend, needed.parameters))
             ranges = map(ip_network, self._context.config.services.cidrs)
             return {"unrouted": not any(has_route(str(cidr[1])) for cidr in ranges)}
         if directive and directive.stage is Stage.VERIFY:
             return {"probed": await probe_addresses(directive.detail["addresses"], needed.backend in EXTERNAL_NAMES)}
         return {}
 
-    async def _serve(self, choice: Choice) -> str:
-        """Return "" when a backend serves all Services, or why it can't."""
+    async def _serve(self, choice: Choice, is_needed: bool) -> str:
+        """Return "" when a backend serves all Services, or why it can't. One that is not needed may still be starting."""
         name = choice.backend
         proxy = self._running.get(name)
         try:
@@ -117,9 +126,10 @@ class ProxySwap:
                 self._on_start(component)
                 await cancel_tasks([other.task for other in (proxy, self._leaving.get(name)) if other])
                 self._leaving.pop(name, None)
+                self._hung.discard(name)
                 (self._markers / name).touch()
                 proxy = self._running[name] = _Proxy(choice, component, asyncio.create_task(component.run(), name=f"proxy {name}"))
-            await proxy.wait(proxy.component.serving)
+            await proxy.wait(proxy.component.serving, None if is_needed else OUTGOING_SECONDS)
             if not proxy.task.done():
                 return ""
             del self._running[name]
@@ -130,11 +140,15 @@ class ProxySwap:
 
     async def _remove(self, names: Collection[str]) -> None:
         """Return when backends take no new connections; they leave the kernel when their established ones have ended."""
-        for name in names:
+        for name in sorted(set(names) - self._hung):
             try:
                 proxy = self._leaving.get(name) or self._dismiss(name)
                 if isinstance(proxy.component, DrainingProxy):
-                    await proxy.wait(proxy.component.withdrawn)
+                    await proxy.wait(proxy.component.withdrawn, STOP_SECONDS)
+                    if not (proxy.component.withdrawn.is_set() or proxy.task.done()):
+                        self._hung.add(name)
+                        proxy.task.cancel()
+                        raise ProxyError(f"it has not withdrawn after {STOP_SECONDS:g}s")
                 if not proxy.task.done():
                     continue
                 del self._leaving[name]

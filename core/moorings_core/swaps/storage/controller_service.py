@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 
+from moorings_core.config.backend_calls import call_backend, run_component
 from moorings_core.config.backends import BrokenBackend, registered
 from moorings_core.kubelet.csi.client import CsiClient, is_listening
 from moorings_core.kubelet.csi.driver_registration import Driver, describe_controller
@@ -18,7 +19,6 @@ from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.storage import ControlledFromServer, ControllerContext
 from moorings_core.supervise import until
 
-from .backend_calls import call_backend, run_component
 from .driver_set import NodeDriver
 
 START_SECONDS = 120.0

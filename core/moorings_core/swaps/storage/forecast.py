@@ -9,6 +9,7 @@ from typing import Any
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, VOLUME_SNAPSHOT_CLASSES
 from moorings_core.component_helpers.storage_class import asks_for_class, class_of
+from moorings_core.config.backend_calls import call_backend
 from moorings_core.config.parameters import capabilities
 from moorings_core.controllers.volumes.moves.preflight import driver_of
 from moorings_core.ports.client import Client
@@ -21,7 +22,6 @@ from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.node_barrier import some
 
 from . import future_claims
-from .backend_calls import call_backend
 from .cluster_view import listed
 from .drift import BoundClaim, bound_claims, is_stale
 from .former_classes import StorageInventory, former_suffix

@@ -16,6 +16,7 @@ from yaml import YAMLError
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.resources import NODES
 from moorings_core.config import ConfigError
+from moorings_core.config.backend_calls import call_backend, run_component
 from moorings_core.config.backends import check, create, load
 from moorings_core.config.cluster_file import parse
 from moorings_core.config.cluster_map import FILE
@@ -33,8 +34,6 @@ from moorings_core.supervise import ChangingComponents
 from moorings_core.swaps.choice import PATHS, Section
 from moorings_core.swaps.directives import Directive, Stage, annotation, directive_of
 from moorings_core.swaps.follower import Assignment, SwapFollower
-
-from .backend_calls import call_backend, run_component
 
 log = get_logger(__name__)
 STABLE_SECONDS = 5.0

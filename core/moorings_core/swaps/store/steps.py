@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from moorings_core.client.resources import API_SERVER_LEASES, LEASES
+from moorings_core.config.backend_calls import await_backend
 from moorings_core.config.cluster_map import NAMESPACE
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object
@@ -28,6 +29,8 @@ from moorings_core.swaps.steps import ServerSteps
 
 IN_USE = "moorings.dev/store"
 ERROR = "moorings.dev/store-error"
+COPY_SECONDS = 600.0
+"""The least time for a copy; a swap with a longer timeout gets that"""
 COPY_POLL_SECONDS = 10.0
 Open = Callable[[str, Path, Mapping[str, Any]], Awaitable[Store]]
 
@@ -89,7 +92,7 @@ class StoreSteps(ServerSteps):
         if self._copying is None and run.target != self._choice:
             await self._require_alone(run.client)
             await run.waiting_for("the copy of all objects")
-            self._copying = asyncio.create_task(self._copy(run.target))
+            self._copying = asyncio.create_task(self._copy(run.target, max(run.timeout, COPY_SECONDS)))
         if (copying := self._copying) is not None:
             while not (await asyncio.wait([copying], timeout=COPY_POLL_SECONDS))[0]:
                 await run.extend(COPY_POLL_SECONDS + self.timeout)
@@ -114,15 +117,22 @@ class StoreSteps(ServerSteps):
         """Whether the copy has begun: it ends with the switch, or fails by itself."""
         return self._copying is not None or run.source != run.target == self._choice
 
-    async def _copy(self, choice: Choice) -> None:
+    async def _copy(self, choice: Choice, seconds: float) -> None:
         active = ActiveStore(choice.backend, dict(choice.parameters), f"store-{self._store.revision}", self._active.cluster)
-        target = await open_for_copy(lambda: self._open(active.backend, self._data / active.directory, active.parameters))
+        opening = open_for_copy(lambda: self._open(active.backend, self._data / active.directory, active.parameters))
+        target = await await_backend(active.backend, opening, seconds)
+        limit = asyncio.timeout(seconds)
 
         async def record() -> None:
+            limit.reschedule(None)  # from here on, the switch has to complete
             await asyncio.to_thread(active_store.save, self._data, active)
             self._active = active
 
-        await self._store.swap(target, record)
+        try:
+            async with limit:
+                await self._store.swap(target, record)
+        except TimeoutError:
+            raise SwapFailed(f"the store {active.backend} has not taken the copy in time; the old store stays in use") from None
 
     async def _require_alone(self, client: Client) -> None:
         """Refuse where other servers write to the store: they would continue to use the old one."""
