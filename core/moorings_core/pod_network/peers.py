@@ -14,7 +14,7 @@ from functools import lru_cache
 from moorings_core.addresses import REMEMBERED, Address, Network, parse_address, parse_network
 from moorings_core.bounded_cache import memoize
 from moorings_core.ports.network import ACCEPTS, RANGES, VTEP_MAC, Peer
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotation_of, annotations_of
 from moorings_core.ports.sites import nat_address, site_of
 
 from .announcements import view_of
@@ -50,7 +50,7 @@ class PeerView:
 
 def read(node: Object, addresses: Iterable[str] = ()) -> ParsedNode:
     """Return a Node as its peers see it; addresses where its status has none."""
-    annotations = dict(node["metadata"].get("annotations") or {})
+    annotations = dict(annotations_of(node))
     listed = (node.get("status") or {}).get("addresses") or []
     hosts = tuple(str(item.get("address")) for item in listed if item.get("type") == "InternalIP")
     found, ranges, mac, wrong = _parsed(hosts, tuple(_ranges(node)), str(annotations.pop(VTEP_MAC, "") or "").lower())
@@ -218,7 +218,7 @@ def _of_spec(node: Object) -> list[str]:
 
 
 def _ranges(node: Object) -> list[str]:
-    said = (node["metadata"].get("annotations") or {}).get(RANGES) or ""
+    said = annotation_of(node, RANGES)
     return _of_spec(node) or said.replace(",", " ").split()
 
 

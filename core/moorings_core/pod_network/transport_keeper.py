@@ -50,7 +50,7 @@ from moorings_core.ports.network import (
     Unreachable,
 )
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, labels_of
 from moorings_core.ports.simulation import REAL_NODES
 
 log = get_logger(__name__)
@@ -164,7 +164,7 @@ class TransportKeeper:
             problems.clear("network", CLEAR_TEXT)
 
     def _note_labels(self, old: Object | None, new: Object | None) -> None:
-        if new and new["metadata"]["name"] == self._context.name and (labels := new["metadata"].get("labels") or {}) != self._labels:
+        if new and new["metadata"]["name"] == self._context.name and (labels := labels_of(new)) != self._labels:
             self._labels = labels
             self._due = 0.0
             self._wake.set()
@@ -412,7 +412,7 @@ class TransportKeeper:
         waiting = f"no routes to other nodes: the Nodes' annotations {ACCEPTS} have no transport in common" if is_stuck else ""
         problems.report("network", error or waiting, "transport")
         wanted = self._of_transports | {ACCEPTS: joined(step.announce_accepts), SENDS: joined(step.announce_sends), ERROR: error or None}
-        have = mine["metadata"].get("annotations") or {}
+        have = annotations_of(mine)
         if all(_same(name, value, have.get(name)) for name, value in wanted.items()):
             return
         try:

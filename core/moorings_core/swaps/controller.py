@@ -18,7 +18,7 @@ from moorings_core.client.resources import BACKEND_SWAPS, CONFIG_MAPS
 from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, finalizers_of, is_deleting, uid_of
 from moorings_core.supervise import ChangingComponents, Run, run_all
 
 from . import passwords, stored_file
@@ -89,16 +89,16 @@ class SwapController:
             if "position" not in status_of(swap):
                 position += 1
                 await self._enqueue(swap, position, is_first=head is swap)
-        self._cancellations = {_uid(swap): self._cancellations.get(_uid(swap), asyncio.Event()) for swap in heads.values()}
-        for swap in filter(_is_deleted, heads.values()):
-            self._cancellations[_uid(swap)].set()
-        work: dict[Hashable, Run] = {_uid(swap): partial(self._lead, swap, self._cancellations[_uid(swap)]) for swap in heads.values()}
+        self._cancellations = {uid_of(swap): self._cancellations.get(uid_of(swap), asyncio.Event()) for swap in heads.values()}
+        for swap in filter(is_deleting, heads.values()):
+            self._cancellations[uid_of(swap)].set()
+        work: dict[Hashable, Run] = {uid_of(swap): partial(self._lead, swap, self._cancellations[uid_of(swap)]) for swap in heads.values()}
         await leaders.keep(work)
         await self._drop_stray_directives({swap["spec"]["port"] for swap in heads.values()})
         await self._clean_up(ended)
 
     def _is_withdrawn(self, swap: Object) -> bool:
-        return _is_deleted(swap) and phase_of(swap) is Phase.PENDING and _uid(swap) not in self._cancellations
+        return is_deleting(swap) and phase_of(swap) is Phase.PENDING and uid_of(swap) not in self._cancellations
 
     async def _enqueue(self, swap: Object, position: int, *, is_first: bool) -> None:
         swap = await self._set_finalizers(swap, [*_other_finalizers(swap), FINALIZER])
@@ -107,7 +107,7 @@ class SwapController:
 
     async def _lead(self, swap: Object, cancelled: asyncio.Event) -> None:
         record = SwapRecord(self._client, await self._client.get(BACKEND_SWAPS, swap["metadata"]["name"]))
-        if record.uid == _uid(swap):
+        if record.uid == uid_of(swap):
             await SwapLeader(record, self._steps[record.spec["port"]], self._events, cancelled).lead()
         await asyncio.Event().wait()  # the next reconcile ends this task
 
@@ -120,18 +120,18 @@ class SwapController:
 
     async def _clean_up(self, ended: Sequence[Object]) -> None:
         for swap in ended:
-            if FINALIZER in (swap["metadata"].get("finalizers") or ()):
+            if FINALIZER in finalizers_of(swap):
                 prefix = passwords.prefix(swap["metadata"]["name"])
                 keys = [key for key in await read_passwords(self._client) if key.startswith(prefix)]
                 await stored_file.remove_passwords(self._client, keys)
                 await self._set_finalizers(swap, _other_finalizers(swap))
-        generated = sorted((swap for swap in ended if swap["metadata"].get("generateName") and not _is_deleted(swap)), key=_completion)
+        generated = sorted((swap for swap in ended if swap["metadata"].get("generateName") and not is_deleting(swap)), key=_completion)
         history = [swap for swap in generated if not swap["spec"].get("dryRun")]
         dry_runs = [swap for swap in generated if swap["spec"].get("dryRun")]
         abandoned = [swap for swap in dry_runs if _completion(swap) < time_in(-DRY_RUN_SECONDS)]
         self._has_dry_runs = bool(dry_runs)
         for swap in (*history[:-HISTORY], *abandoned):
-            await self._client.delete(BACKEND_SWAPS, swap["metadata"]["name"], uid=_uid(swap))
+            await self._client.delete(BACKEND_SWAPS, swap["metadata"]["name"], uid=uid_of(swap))
 
     async def _set_finalizers(self, swap: Object, finalizers: list[str]) -> Object:
         metadata = {"resourceVersion": swap["metadata"]["resourceVersion"], "finalizers": finalizers}
@@ -139,7 +139,7 @@ class SwapController:
 
 
 def _queue_facts(swap: Object | None) -> object:
-    return swap and (_uid(swap), phase_of(swap).is_final, _is_deleted(swap))
+    return swap and (uid_of(swap), phase_of(swap).is_final, is_deleting(swap))
 
 
 def _order(swap: Object) -> tuple[float, str, int]:
@@ -153,12 +153,4 @@ def _completion(swap: Object) -> str:
 
 
 def _other_finalizers(swap: Object) -> list[str]:
-    return [name for name in swap["metadata"].get("finalizers") or () if name != FINALIZER]
-
-
-def _uid(swap: Object) -> str:
-    return str(swap["metadata"]["uid"])
-
-
-def _is_deleted(swap: Object) -> bool:
-    return "deletionTimestamp" in swap["metadata"]
+    return [name for name in finalizers_of(swap) if name != FINALIZER]

@@ -11,7 +11,7 @@ from moorings_core.client.resources import BACKEND_SWAPS, CONFIG_MAPS
 from moorings_core.config import ConfigError
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 
 from . import stored_file
 from .backend_swap import Spec, phase_of
@@ -79,5 +79,5 @@ class FileEdits:
         port = self._section.port
         problems.report(port, error and f"the configured {port} is not in use: {error}", "edit")
         annotations = self._steps.annotations(wanted, error)
-        if any((config_map["metadata"].get("annotations") or {}).get(key) != value for key, value in annotations.items()):
+        if any(annotations_of(config_map).get(key) != value for key, value in annotations.items()):
             await stored_file.annotate(self._client, annotations)

@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection
 from heapq import nsmallest
 
 from moorings_core.component_helpers.node_conditions import is_ready
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, condition_status
 
 from .directives import Directive, Report, Stage, follows_directives, report_of
 
@@ -77,8 +77,7 @@ class NodeBarrier:
 
 
 def _is_unreachable(node: Object) -> bool:
-    conditions = (node.get("status") or {}).get("conditions") or ()
-    return any((condition.get("type"), condition.get("status")) == ("Ready", "Unknown") for condition in conditions)
+    return condition_status(node, "Ready") == "Unknown"
 
 
 def some(names: Collection[str], separator: str = ", ") -> str:

@@ -7,6 +7,7 @@ import socket
 from collections.abc import Awaitable, Callable
 
 from moorings_core.backoff import Backoff
+from moorings_core.polling import Attempts
 from moorings_core.ports.errors import MooringsError
 
 PROBE_SECONDS = 15.0
@@ -16,10 +17,8 @@ ATTEMPT_SECONDS = 0.25
 
 async def probe_failure(attempt: Callable[[], Awaitable[None]], seconds: float = PROBE_SECONDS) -> str:
     """Repeat a probe until it passes; return "", or why it still fails after some seconds."""
-    clock = asyncio.get_running_loop().time
-    deadline = clock() + seconds
     patience = ATTEMPT_SECONDS
-    while True:
+    async for _ in Attempts(seconds, 0):
         try:
             async with asyncio.timeout(patience):
                 await attempt()
@@ -30,8 +29,7 @@ async def probe_failure(attempt: Callable[[], Awaitable[None]], seconds: float =
         except (OSError, EOFError, MooringsError) as error:
             failure = str(error)
             await asyncio.sleep(ATTEMPT_SECONDS)
-        if clock() >= deadline:
-            return failure
+    return failure
 
 
 def has_route(address: str) -> bool:

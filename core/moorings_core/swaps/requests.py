@@ -12,7 +12,7 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.resources import BACKEND_SWAPS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
-from moorings_core.ports.objects import Object, name_of, uid_of
+from moorings_core.ports.objects import Object, is_deleting, name_of, uid_of
 
 from . import passwords, stored_file
 from .backend_swap import TIMED_OUT, Phase, Spec, Status, phase_of, section_of, status_of
@@ -43,7 +43,7 @@ async def create_swap(client: Client, spec: Spec) -> Object:
         raise SwapRefused("the server has no BackendSwaps: upgrade it, or use the `moorings` command of its release") from None
     queue = [swap for swap in swaps if section_of(swap["spec"]) == section_of(spec) and not phase_of(swap).is_final]
     last = max(queue, key=lambda swap: status_of(swap).get("position", float("inf")), default=None)
-    if last is not None and last["spec"] == spec and not spec.get("dryRun") and "deletionTimestamp" not in last["metadata"]:
+    if last is not None and last["spec"] == spec and not spec.get("dryRun") and not is_deleting(last):
         return last
     name = f"{spec['port']}-{secrets.token_hex(4)}"
     keys = passwords.keyed(name, "target", own_passwords)

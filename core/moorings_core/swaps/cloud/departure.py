@@ -14,7 +14,7 @@ from moorings_core.log import get_logger
 from moorings_core.ports.client import Client, Patch
 from moorings_core.ports.cloud import ready_condition
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, annotation_of, condition_status, key_of
 
 log = get_logger(__name__)
 COALESCE, LOOK_SECONDS = 0.05, 5.0
@@ -65,7 +65,7 @@ class Departure:
             if rest > 0:
                 wait = min(wait, rest)
                 continue
-            names = [*filter(None, ((service["metadata"].get("annotations") or {}).get(LEFT) or "").split(",")), self._cloud]
+            names = [*filter(None, (annotation_of(service, LEFT)).split(",")), self._cloud]
             due.append(Patch(SERVICES, key.namespace, key.name, {"metadata": {"annotations": {LEFT: ",".join(names)}}}))
         for result in await self._client.commit(due) if due else ():
             if isinstance(result, ApiError):
@@ -75,6 +75,5 @@ class Departure:
 
 def serves_by_another(service: Object, cloud: str) -> bool:
     """Whether a Service has an address of another cloud, and that cloud does not say that it does not work yet."""
-    conditions = {each["type"]: each["status"] for each in (service.get("status") or {}).get("conditions") or ()}
     others = [name for name in addresses_by_cloud(service) if name != cloud]
-    return any(conditions.get(ready_condition(name), "True") == "True" for name in others)
+    return any(condition_status(service, ready_condition(name)) in ("", "True") for name in others)

@@ -10,7 +10,7 @@ from moorings_core.client.resources import SERVICES
 from moorings_core.ports.client import Client, Patch
 from moorings_core.ports.cloud import ready_condition
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 
 
 async def mark_addresses(client: Client, cloud: str) -> None:
@@ -27,7 +27,7 @@ async def mark_addresses(client: Client, cloud: str) -> None:
 
 async def unmark(client: Client) -> None:
     """Take the marks off all Services: every address is that of the one cloud again. Raises ApiError."""
-    services = [service for service in (await client.list(SERVICES)).items if ADDRESSES in (service["metadata"].get("annotations") or {})]
+    services = [service for service in (await client.list(SERVICES)).items if ADDRESSES in annotations_of(service)]
     await _commit(client, [_annotated(service, {ADDRESSES: None, LEFT: None}) for service in services])
 
 

@@ -11,7 +11,7 @@ from moorings_core.client.resources import CONFIG_MAPS, SERVICES
 from moorings_core.config.cloud_choice import NAME, NAMESPACE, read_choice
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.ports.objects import Key, Object, Resource, annotations_of, key_of
 
 from .marks import is_served
 
@@ -69,5 +69,5 @@ class NodeCloudView(CloudView):
         return seen_by(obj, self._cloud, leaving=True)
 
     def _has_unmarked_address(self, service: Object) -> bool:
-        annotations = service["metadata"].get("annotations") or {}
+        annotations = annotations_of(service)
         return ADDRESSES not in annotations and bool(ingress_of(service)) and is_served(service, self._cloud)

@@ -14,7 +14,7 @@ from moorings_core.client.resources import CLUSTER_NETWORK_POLICIES, NAMESPACES,
 from moorings_core.ports.client import Client
 from moorings_core.ports.dns import NAMESPACE
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, key_of, labels_of
 from moorings_core.scheme.selectors import from_label_selector
 
 from .kube_dns import PodServer
@@ -79,4 +79,4 @@ def _contains(ranges: Collection[str], server: PodServer) -> bool:
 
 
 def _selects(selector: Object | None, subject: Object) -> bool:
-    return not selector or from_label_selector(selector).matches(subject["metadata"].get("labels") or {})
+    return not selector or from_label_selector(selector).matches(labels_of(subject))

@@ -16,7 +16,7 @@ from moorings_core.ports import dns
 from moorings_core.ports.client import Client
 from moorings_core.ports.dns import MANAGED_BY, NAME, NAMESPACE, SERVICE_NAME, SLICE_CONTROLLER, EndpointRole
 from moorings_core.ports.errors import AlreadyExists, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, is_deleting
 from moorings_core.swaps.backend_swap import SwapFailed
 
 SELECTOR = {"k8s-app": NAME}
@@ -120,4 +120,4 @@ def _ready_endpoints(piece: Object) -> list[Object]:
 
 
 def _is_ready(pod: Object) -> bool:
-    return is_ready(pod) and "deletionTimestamp" not in pod["metadata"]
+    return is_ready(pod) and not is_deleting(pod)

@@ -24,6 +24,7 @@ from moorings_core.ports.cluster import GatewayConfig
 from moorings_core.ports.errors import ApiError, MooringsError, first_cause, reason_of
 from moorings_core.ports.gateway import RUN_DIRECTORY, SERVED_PORTS, SwappableNode, selects
 from moorings_core.ports.node import NodeContext
+from moorings_core.ports.objects import labels_of
 from moorings_core.supervise import in_own_task, supervise, until
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Choice
@@ -192,7 +193,7 @@ class GatewaySwap:
         while True:
             with suppress(ApiError, OSError):  # a server that restarts is no reason to fail the swap
                 node = await self._context.client.get(NODES, self._context.name)
-                return selects(choice.parameters, node["metadata"].get("labels") or {})
+                return selects(choice.parameters, labels_of(node))
             await asyncio.sleep(RETRY_FIRST)
 
     async def _create(self, choice: Choice, directory: str) -> Component | None:

@@ -7,8 +7,9 @@ from contextlib import suppress
 from moorings_core.client import drain
 from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import NODES, PODS
+from moorings_core.controllers.controller_ref import controller_of
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 from moorings_core.swaps.directives import runs_port
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
@@ -24,7 +25,7 @@ async def unmanaged_pods(run: SwapRun) -> list[str]:
     return [
         drain.pod_name(pod)
         async for pod in pages_of(run.client, PODS, labels=f"!{LABEL}")
-        if is_wired(pod) and not _has_controller(pod) and runs_port(run.nodes.get(pod["spec"].get("nodeName", "")) or {}, "network")
+        if is_wired(pod) and not controller_of(pod) and runs_port(run.nodes.get(pod["spec"].get("nodeName", "")) or {}, "network")
     ]
 
 
@@ -44,7 +45,7 @@ async def empty(run: SwapRun, name: str) -> str:
     seconds = seconds_of(run)
     await run.extend(seconds + run.timeout)
     await run.waiting_for(f"pods to leave {name}")
-    pods = [pod async for pod in pages_of(run.client, PODS, fields=f"spec.nodeName={name}") if is_wired(pod) and _has_controller(pod)]
+    pods = [pod async for pod in pages_of(run.client, PODS, fields=f"spec.nodeName={name}") if is_wired(pod) and controller_of(pod)]
     staying = await drain.evict(run.client, drain.plan(name, pods, ()).movable, seconds)
     return some([f"{pod} ({reason})" for pod, reason in staying.items()]) if staying else ""
 
@@ -52,7 +53,7 @@ async def empty(run: SwapRun, name: str) -> str:
 async def uncordon(run: SwapRun, name: str) -> None:
     """Lift this swap's cordon of a node, if it has one."""
     for node in (await run.client.list(NODES, fields=f"metadata.name={name}")).items:
-        if (node["metadata"].get("annotations") or {}).get(CORDONED_BY) == run.uid:
+        if annotations_of(node).get(CORDONED_BY) == run.uid:
             with suppress(NotFound):
                 await _set_cordon(run, node, None)
 
@@ -66,7 +67,3 @@ async def _set_cordon(run: SwapRun, node: Object, mark: str | None) -> None:
 def is_wired(pod: Object) -> bool:
     """Whether a pod uses the pod network."""
     return not pod["spec"].get("hostNetwork") and pod["status"].get("phase") not in ("Succeeded", "Failed")
-
-
-def _has_controller(pod: Object) -> bool:
-    return any(owner.get("controller") for owner in pod["metadata"].get("ownerReferences") or ())

@@ -15,7 +15,7 @@ from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.pod_network.announcements import view_of
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.network import ERROR
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotation_of, condition_of
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.directives import MAX_ERROR, Report, Stage, follows_directives, has_agent, runs_port
 from moorings_core.swaps.node_barrier import some
@@ -88,7 +88,7 @@ class NetworkSteps(Steps):
         choice = run.source if stage in (Stage.REVERT, Stage.DISCARD) else run.target
         view = view_of(node)
         if view.sends != {choice.backend}:
-            error = (node["metadata"].get("annotations") or {}).get(ERROR, "")
+            error = annotation_of(node, ERROR)
             # With BGP, a node reports missing routes until its sessions are up.
             is_refused = f"; {choice.backend}: " in f"; {error}" and "no router advertises" not in error
             return Report(error=error[:MAX_ERROR]) if is_refused else None
@@ -129,6 +129,5 @@ class NetworkSteps(Steps):
 
 
 def _may_return(node: Object) -> bool:
-    conditions = (node.get("status") or {}).get("conditions") or ()
-    since = next((condition.get("lastTransitionTime") for condition in conditions if condition["type"] == "Ready"), None)
+    since = (condition_of(node, "Ready") or {}).get("lastTransitionTime")
     return bool(since and view_of(node).sends and abs(time.time() - datetime.fromisoformat(since).timestamp()) < RETURN_SECONDS)

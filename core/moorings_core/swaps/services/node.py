@@ -20,6 +20,7 @@ from moorings_core.log import get_logger
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.errors import ApiError, first_cause, reason_of
 from moorings_core.ports.node import NodeContext
+from moorings_core.ports.objects import annotations_of
 from moorings_core.ports.proxy import BACKEND, ERROR, DrainingProxy, ProxyComponent, ProxyError
 from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.directives import Stage
@@ -73,7 +74,7 @@ class ProxySwap:
         if not self._markers.exists():  # an agent of an earlier release has only the annotation
             node = await context.client.get(NODES, context.name)
             self._markers.mkdir(parents=True)
-            if (previous := (node["metadata"].get("annotations") or {}).get(BACKEND)) in backends.installed("proxy"):
+            if (previous := annotations_of(node).get(BACKEND)) in backends.installed("proxy"):
                 (self._markers / str(previous)).touch()
         try:
             await follow_assignments(SwapFollower(context.client, "services", context.name), self, "proxy")

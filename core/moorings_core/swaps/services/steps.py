@@ -7,7 +7,7 @@ from functools import partial
 
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.losses import Waiver
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 from moorings_core.ports.proxy import BACKEND, ERROR
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.directives import Report, Stage, follows_directives, runs_port
@@ -76,7 +76,7 @@ class ServicesSteps(Steps):
                 return Report(error="its agent is of an earlier release, which can't swap parameters or to `external`: upgrade it first")
             return Report()
         backend = (run.source if stage in (Stage.REVERT, Stage.DISCARD) else run.target).backend
-        annotations = node["metadata"].get("annotations") or {}
+        annotations = annotations_of(node)
         if annotations.get(ERROR, "").startswith(f"{backend}: "):
             return Report(error=annotations[ERROR])
         return Report() if annotations.get(BACKEND) == backend else None

@@ -13,7 +13,7 @@ from moorings_core.controllers import timestamps
 from moorings_core.controllers.volumes.moves.start import is_over
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.losses import Waiver
-from moorings_core.ports.objects import Key, Object, key_of, name_of, uid_of
+from moorings_core.ports.objects import Key, Object, key_of, labels_of, name_of, uid_of
 from moorings_core.swaps.run import SwapRun
 
 from . import moves
@@ -117,7 +117,7 @@ class ClassMoves:
             return None
 
     def _is_own(self, move: Object) -> bool:
-        return (move["metadata"].get("labels") or {}).get(SWAP) == self._mark
+        return labels_of(move).get(SWAP) == self._mark
 
     async def _wait(self, awaited: Sequence[Object]) -> list[Object]:
         """Return nothing when moves have ended, or those that are left when none makes progress."""

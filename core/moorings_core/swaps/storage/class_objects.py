@@ -11,7 +11,7 @@ from moorings_core.component_helpers.storage_class import DEFAULT, is_default
 from moorings_core.config.storage_choice import OF_CLASS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, annotations_of, labels_of
 from moorings_core.swaps.backend_swap import SwapFailed
 
 from .class_plan import CARRIED_OVER, OF_VOLUMES, differing_fields
@@ -45,7 +45,7 @@ def _label(suffix: str) -> str:
 async def find_helper(client: Client, name: str, suffix: str) -> Object | None:
     """Return a helper class. Raises SwapFailed if a user's class has its name."""
     helper = await find(client, STORAGE_CLASSES, f"{name}-{suffix}")
-    if helper is not None and _label(suffix) not in (helper["metadata"].get("labels") or {}):
+    if helper is not None and _label(suffix) not in labels_of(helper):
         raise SwapFailed(
             f"the swap of class {name} needs the name {name}-{suffix}, which another StorageClass has: rename or delete that one"
         )
@@ -56,7 +56,7 @@ async def put_helper(client: Client, original: Object, suffix: str) -> Object:
     """Make a helper class a copy of another class, and return it. Raises SwapFailed, ApiError."""
     name = original["metadata"]["name"]
     metadata: Object = {"name": f"{name}-{suffix}", "labels": {_label(suffix): "true"}}
-    if keys := (original["metadata"].get("annotations") or {}).get(class_secrets.KEYS):
+    if keys := annotations_of(original).get(class_secrets.KEYS):
         metadata["annotations"] = {class_secrets.KEYS: keys}
     helper = original | {"metadata": metadata}
     await put_class(client, helper, await find_helper(client, name, suffix))

@@ -20,7 +20,7 @@ from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.config.storage_choice import KEPT, kept_drivers
 from moorings_core.controllers.volumes.moves.preflight import driver_of
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, is_deleting, labels_of
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.directives import directive_of
 
@@ -57,7 +57,7 @@ async def _is_abandoned(client: Client, volume: Object) -> bool:
     if not reference or volume["spec"].get("persistentVolumeReclaimPolicy") != "Delete":
         return False
     claim = await find(client, PERSISTENT_VOLUME_CLAIMS, reference["name"], reference["namespace"])
-    return claim is None or "deletionTimestamp" in claim["metadata"]
+    return claim is None or is_deleting(claim)
 
 
 async def pin_drivers(client: Client, drivers: DriverSet) -> None:
@@ -79,7 +79,7 @@ async def drop_unused_drivers(client: Client, swap: str = "") -> Sequence[str]:
     used = with_data | running(storage, {}).keys()
     inventory = await StorageInventory.read(client)
     for storage_class in inventory.classes.values():
-        if FORMER_CLASS not in (storage_class["metadata"].get("labels") or {}):
+        if FORMER_CLASS not in labels_of(storage_class):
             used.add(storage_class["provisioner"])
         elif storage_class["provisioner"] not in with_data or inventory.is_superseded(storage_class):
             await delete_exactly(client, STORAGE_CLASSES, storage_class)

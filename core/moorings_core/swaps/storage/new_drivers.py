@@ -11,7 +11,7 @@ from moorings_core.component_helpers.csi_nodes import capacity_test, drivers_by_
 from moorings_core.config.storage_choice import ERROR, Drivers, backend_of, is_cloud_disks
 from moorings_core.controllers import conditions
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.ports.sites import SITE
 from moorings_core.swaps.directives import has_agent
@@ -61,11 +61,9 @@ async def capacities_published(client: Client, storage_class: Object, timeout: f
 def has_capacities(storage_class: Object, capacities: Iterable[Object], nodes: Iterable[Object]) -> bool:
     """Whether every Ready node has a capacity from the driver of a class. Those of an earlier class of its name may linger."""
     driver = storage_class["provisioner"]
-    own = [capacity for capacity in capacities if (capacity["metadata"].get("labels") or {}).get(CAPACITY_DRIVER, driver) == driver]
+    own = [capacity for capacity in capacities if labels_of(capacity).get(CAPACITY_DRIVER, driver) == driver]
     has_capacity = capacity_test(own, storage_class["metadata"]["name"])
-    return all(
-        has_capacity(node["metadata"].get("labels") or {}) for node in nodes if has_agent(node) and conditions.is_true(node, "Ready")
-    )
+    return all(has_capacity(labels_of(node)) for node in nodes if has_agent(node) and conditions.is_true(node, "Ready"))
 
 
 async def _ready_nodes(client: Client) -> dict[str, Object]:

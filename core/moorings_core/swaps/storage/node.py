@@ -28,7 +28,7 @@ from moorings_core.log import get_logger
 from moorings_core.ports.backend import Reconfigurable
 from moorings_core.ports.errors import ApiError, reason_of
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 from moorings_core.ports.sites import has_site_label
 from moorings_core.supervise import ChangingComponents
 from moorings_core.swaps.choice import PATHS, Section
@@ -178,5 +178,5 @@ def _instance(backend: str, parameters: Mapping[str, Any]) -> Instance:
 def _storage_inputs(config_map: Object) -> object:
     """Return the ConfigMap's content without other ports' directives, which change at every stage of their swaps."""
     unrelated = {annotation(port) for port in PATHS if port != "storage"}
-    annotations = config_map["metadata"].get("annotations") or {}
+    annotations = annotations_of(config_map)
     return config_map.get("data"), {key: value for key, value in annotations.items() if key not in unrelated}

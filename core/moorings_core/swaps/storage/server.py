@@ -28,7 +28,7 @@ from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 from moorings_core.ports.server import ServerContext
 from moorings_core.ports.storage import IN_SERVER, SIDECARS, is_controlled_by_server
 from moorings_core.supervise import ChangingComponents, Run, until
@@ -107,7 +107,7 @@ class ServerStorage:
                 declared = csi_drivers.get(driver.name)
                 if declared is None or is_controlled_by_server(declared):
                     await until(changed, run_sidecars(self._client, driver))
-                elif (declared["metadata"].get("annotations") or {}).get(SIDECARS) != "own":  # "own": the administrator runs upstream's
+                elif annotations_of(declared).get(SIDECARS) != "own":  # "own": the administrator runs upstream's
                     await self._take_over(driver)
                 await changed.wait()
 

@@ -22,7 +22,7 @@ from moorings_core.controllers.framework import View
 from moorings_core.controllers.volumes.moves.preflight import Refused
 from moorings_core.controllers.volumes.pv_claim_binder import SELECTED_NODE
 from moorings_core.ports.errors import Forbidden
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, is_deleting, key_of, labels_of
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.run import SwapRun
 
@@ -104,7 +104,7 @@ async def _delete_capacities(run: SwapRun, name: str) -> None:
     """An agent that dies now forgets what it has published for the deleted class, and the next trial would read that."""
     if await find(run.client, STORAGE_CLASSES, name) is None:
         for capacity in await listed(run.client, CSI_STORAGE_CAPACITIES):
-            if capacity["storageClassName"] == name and CAPACITY_MANAGER.items() <= (capacity["metadata"].get("labels") or {}).items():
+            if capacity["storageClassName"] == name and CAPACITY_MANAGER.items() <= labels_of(capacity).items():
                 await delete_exactly(run.client, CSI_STORAGE_CAPACITIES, capacity)
 
 
@@ -115,7 +115,7 @@ async def _plan_moves(run: SwapRun, plan: SwapPlan, claims: Sequence[Key]) -> li
     await run.waiting_for(f"{plan.provisioner} to publish its capacity")
     view = await _view_with_capacities(run, trial)
     try:
-        present = {key_of(claim) for claim in view.all(PERSISTENT_VOLUME_CLAIMS) if "deletionTimestamp" not in claim["metadata"]}
+        present = {key_of(claim) for claim in view.all(PERSISTENT_VOLUME_CLAIMS) if not is_deleting(claim)}
         idle = [key for key in claims if key in present and not moves.unfinished(view, key)]
         planned = await asyncio.to_thread(moves.plan, view, idle, move_spec(run) | {"storageClassName": name})
         await moves.require_schedulable(run.client, planned)
