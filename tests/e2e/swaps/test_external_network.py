@@ -131,7 +131,7 @@ def test_to_the_reference_plugins_and_back_with_kills(cluster):
         cluster.kubectl("scale", "deployment/web", "--replicas=2")
         until(cluster, "out", waiting_for="to prepare")
         kill(cluster, "node-2", "agent")
-    until(cluster, "out", phase="Completed")
+    assert "no DNS to probe" not in str(until(cluster, "out", phase="Completed")["notes"])
     assert cordoned(cluster) == ["node-3"]
     cluster.kubectl("uncordon", "node-3")
     assert_daemons_connected(cluster, *[FOREIGN_MTU] * 3)

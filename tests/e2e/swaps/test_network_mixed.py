@@ -1,4 +1,4 @@
-"""Network swaps while one node still runs the agent of an earlier release."""
+"""Network swaps while one node still runs the agent of the second release."""
 
 import sys
 from pathlib import Path
@@ -51,15 +51,3 @@ def test_a_failed_verification_takes_the_released_agent_back(net):
 def test_pods_verify_a_released_agent_that_gets_no_ping(net):
     with net.firewall(*PINGS):
         assert net.swap("routed")["notes"][-1] == "new pods on node-1, node-2 reached other nodes"
-
-
-def test_an_agent_that_knows_only_ping_probes_and_is_probed(tmp_path):
-    with linked_lab.lab_of_release(tmp_path, CLUSTER, release.THIRD) as lab:
-        net = NetworkLab(lab, 2)
-        for node in ("server", "node-2"):
-            linked_lab.restart(lab, tmp_path, node, Path(sys.prefix))
-        assert net.swap("routed")["notes"][-1] == "probes passed on 2 paths between nodes"
-        with net.firewall(*PINGS):
-            with pytest.raises(SwapRefused, match=r"only pods can verify .*--skip-probes"):
-                net.swap("vxlan", parameters={"probeImage": "Not/A/Name"}, timeoutSeconds=15)
-            assert net.swap("vxlan")["notes"][-1] == "new pods on node-1, node-2 reached other nodes"

@@ -13,6 +13,7 @@ from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.network import pod_probes
 from moorings_core.swaps.network.dispatch import AnyNetworkSteps
 from moorings_core.swaps.network.handover import ALL_NODES, UP_TO
+from moorings_core.swaps.network.service_probes import LOOKUP
 from moorings_core.swaps.requests import SwapRefused, run_swap
 from moorings_core.swaps.run import SwapRun
 from moorings_testing import pod, until
@@ -31,6 +32,7 @@ async def run_probe(world, probe):
         await world.client.delete(PODS, name, "kube-system", grace=0)
     elif probe["status"]["phase"] == "Pending":
         is_lost = any(source == node and ADDRESSES[target] in script for source, target in world.broken_paths)
+        is_lost |= script == LOOKUP  # these nodes run no DNS server
         phase = "Running" if script == pod_probes.SERVER else "Failed" if is_lost else "Succeeded"
         status = {"phase": phase, "podIP": ADDRESSES[node], "podIPs": [{"ip": ADDRESSES[node]}]}
         await world.client.patch(PODS, name, "kube-system", {"status": status}, subresource="status")
@@ -188,3 +190,12 @@ async def test_a_dry_run_names_the_pods_that_lose_scratch_data(world):
     await add_workload(world, "n1")
     (loss,) = (await swap(world, dryRun=True))["losses"]
     assert str(Loss.from_json(loss)) == "the emptyDir volumes of default/web"
+
+
+async def test_a_dns_that_the_first_moved_node_cannot_reach_ends_the_swap(world):
+    metadata = {"name": "dns", "namespace": "kube-system", "labels": {"kubernetes.io/service-name": "kube-dns"}}
+    contents = {"addressType": "IPv4", "endpoints": [{"addresses": ["10.2.0.9"], "conditions": {"ready": True}}]}
+    await world.api.create({"apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "metadata": metadata, **contents})
+    with pytest.raises(SwapRefused, match=r"pods on n1 do not reach cluster DNS.*--skip-probes"):
+        await swap(world)
+    assert (await swap(world, options={"skipProbes": True}))["phase"] == "Completed"
