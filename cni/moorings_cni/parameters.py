@@ -62,7 +62,11 @@ def _chained(value: Any) -> str:
 
 
 PROBE_IMAGE = Parameter(
-    "probeImage", "text", "busybox image that verifies swaps of `external` and `chained`", "busybox:1.37", parameter_types.text
+    "probeImage",
+    "text",
+    "busybox image that verifies swaps where agents can't, as with `external` and `chained`",
+    "busybox:1.37",
+    parameter_types.text,
 )
 EXTERNAL = Declaration((PROBE_IMAGE,), "another CNI plugin, which you install")
 CAPABILITIES = (Capability.NETWORK_POLICIES, Capability.EGRESS_ADDRESSES)

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Sequence
+from functools import partial
 
 from moorings_core.client import resources
 from moorings_core.client.cloud_view import ingress_of
 from moorings_core.client.paging import all_of
 from moorings_core.component_helpers import egress_addresses
 from moorings_core.component_helpers.node_removal import Placement
+from moorings_core.config.backend_calls import call_backend
 from moorings_core.config.parameters import capabilities, declaration, is_routed_outside
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.client import Client
@@ -58,7 +60,7 @@ class _Gap:
 
 
 async def _of_network(client: Client, source: Choice, target: Choice) -> AsyncIterator[Loss]:
-    gap = _Gap("network", source, target)
+    gap = await call_backend(target.backend, partial(_Gap, "network", source, target))
     if Capability.ENCRYPTION in gap.missing:
         yield Loss(LossKind.ENCRYPTION, "the encryption of pod traffic between", await _nodes(client), gap.doubt)
     declared = declaration("network", target.backend)
@@ -76,7 +78,7 @@ async def _of_network(client: Client, source: Choice, target: Choice) -> AsyncIt
 
 
 async def _of_cloud(client: Client, source: Choice, target: Choice) -> AsyncIterator[Loss]:
-    gap = _Gap("cloud", source, target)
+    gap = await call_backend(target.backend, partial(_Gap, "cloud", source, target))
     has_balancers = gap.present is None or Capability.LOAD_BALANCERS in gap.present
     if has_balancers and source.backend != target.backend:
         services = [_balanced(service, source.backend) for service in await all_of(client, resources.SERVICES) if ingress_of(service)]
@@ -90,7 +92,7 @@ async def _of_cloud(client: Client, source: Choice, target: Choice) -> AsyncIter
 
 
 async def _of_gateway(client: Client, source: Choice, target: Choice) -> AsyncIterator[Loss]:
-    gap = _Gap("gateway", source, target)
+    gap = await call_backend(target.backend, partial(_Gap, "gateway", source, target))
     if Capability.ROUTES in gap.missing or (gap.present is None and gap.has_nothing):
         ingresses = await _served(client, resources.INGRESSES, "ingressClassName", resources.INGRESS_CLASSES, "controller")
         gateways = await _served(client, GATEWAYS, "gatewayClassName", GATEWAY_CLASSES, "controllerName")

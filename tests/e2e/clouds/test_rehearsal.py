@@ -161,5 +161,6 @@ def test_the_plan_of_a_pool_spares_a_disk_and_names_a_changed_type(make_lab, tmp
     assert "you lose: the machines shop-web-1" in cluster.moorings("apply").stdout
     assert cluster.ready_nodes() == {"shop-main-1": True, "shop-web-2": True}
     assert cluster.diary() == ["shop-web-2"]
+    assert "2 of 2 Ready" in attempt("cluster", "status").stdout
     assert cluster.moorings("diff").stdout == ""
     assert "the data of default/data-diary-0" in cluster.moorings("cluster", "delete", "--delete-data", "--dry-run").stdout

@@ -287,7 +287,8 @@ def test_a_node_that_loses_power_during_a_swap_catches_up(net):
             if stage == "switch":
                 net.lab.moorings("node", "poweroff", "node-3")
 
-        assert net.swap(progress=in_each_stage(power_off)[0], parameters={"vni": 9})["nodes"] == "2/3"
+        unchecked = {"skipHealthCheck": True}  # otherwise the loss of the node's pod rolls the swap back
+        assert net.swap(progress=in_each_stage(power_off)[0], parameters={"vni": 9}, options=unchecked)["nodes"] == "2/3"
         assert net.swap("routed", settings={"mtu": 1400})["nodes"] == "2/3"
     net.lab.wait_for("no tunnel", lambda: not any(map(net.tunnels, net.nodes)), 90)
     net.lab.wait_for("traffic", lambda: net.lab.exec("pod-3", "wget", "-qO-", f"http://{net.pods[0].address}:8080/name").stdout, 90)

@@ -137,3 +137,9 @@ async def test_harm_from_retiring_fails_the_swap_and_the_status_says_so(world, h
 @pytest.mark.parametrize("option", ["force", "skipHealthCheck"])
 async def test_the_check_can_be_skipped(harmful_swap, option):
     assert "the health of the workloads is not checked" in (await harmful_swap("switch", **{option: True}))["notes"]
+
+
+async def test_the_pods_of_a_node_that_fails_are_missed(world):
+    baseline = await baseline_of(world)
+    await world.set_status("n1", conditions=[{"type": "Ready", "status": "Unknown"}])
+    assert await worse(world, baseline) == ["Deployment default/web has 1 of 2 pods Ready"]

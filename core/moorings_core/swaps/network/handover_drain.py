@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 
 from moorings_core.client import drain
+from moorings_core.client.last_replicas import LastReplicas
 from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.controllers.controller_ref import controller_of
@@ -34,7 +35,7 @@ def seconds_of(run: SwapRun) -> float:
     return run.options.get("drainSeconds") or DRAIN_SECONDS
 
 
-async def empty(run: SwapRun, name: str) -> str:
+async def empty(run: SwapRun, name: str, *, spares_replicas: bool = False) -> str:
     """Cordon a node and evict the pods that can move; return which have stayed and why, or "". The agent restarts all others."""
     try:
         node = await run.client.get(NODES, name)
@@ -46,7 +47,9 @@ async def empty(run: SwapRun, name: str) -> str:
     await run.extend(seconds + run.timeout)
     await run.waiting_for(f"pods to leave {name}")
     pods = [pod async for pod in pages_of(run.client, PODS, fields=f"spec.nodeName={name}") if is_wired(pod) and controller_of(pod)]
-    staying = await drain.evict(run.client, drain.plan(name, pods, ()).movable, seconds)
+    movable = drain.plan(name, pods, ()).movable
+    last = LastReplicas(run.client, movable, node_returns=True) if spares_replicas else None
+    staying = await drain.evict(run.client, movable, seconds, last=last)
     return some([f"{pod} ({reason})" for pod, reason in staying.items()]) if staying else ""
 
 

@@ -110,7 +110,8 @@ class HandoverSteps(Steps):
 
     async def _move(self, run: SwapRun, name: str) -> None:
         if name > run.state.get(UP_TO, ""):
-            if staying := await handover_drain.empty(run, name):
+            spares_replicas = run.waivers.isdisjoint((Waiver.SKIP_HEALTH_CHECK, Waiver.ALLOW_PARTITION))
+            if staying := await handover_drain.empty(run, name, spares_replicas=spares_replicas):
                 raise SwapFailed(f"{name} can't be drained: {staying}")
             await run.remember(**{UP_TO: name})
         while name not in await self.on_nodes(run, Stage.PREPARE, {UP_TO: name}):
