@@ -40,9 +40,6 @@ MAX_GROUP = 16
 """Each move of a group runs a copier process on the same node"""
 
 
-annotation = annotation_of
-
-
 def move_of(obj: Object) -> str:
     """Return the uid of the move that has made an object, or ""."""
     return str((obj["metadata"].get("labels") or {}).get(MOVE, ""))

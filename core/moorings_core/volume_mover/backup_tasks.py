@@ -10,10 +10,10 @@ from moorings_core.client.resources import BACKUP_REPOSITORIES, PERSISTENT_VOLUM
 from moorings_core.component_helpers import volume_backups as backups
 from moorings_core.component_helpers.volume_backups import RUNNING
 from moorings_core.component_helpers.volume_matching import size
-from moorings_core.component_helpers.volume_moves import HOLD, annotation, move_of
+from moorings_core.component_helpers.volume_moves import HOLD, move_of
 from moorings_core.limits import MAX_BACKUP_PASSWORD_BYTES
 from moorings_core.ports.errors import MooringsError, NotFound, reason_of
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotation_of
 from moorings_core.volume_copy.backups.job import JobFailed
 from moorings_core.volume_copy.tree import root_of
 
@@ -107,7 +107,7 @@ class TaskMover:
         if kind == "VolumeBackup":
             return {"tags": await self._tags(), "keep": spec.get("keep") or {}, "trust_timestamps": bool(spec.get("trustTimestamps"))}
         claim = await self._node.client.get(PERSISTENT_VOLUME_CLAIMS, spec["claimName"], self._task.namespace)
-        if move_of(claim) != self._task.object["metadata"]["uid"] or not annotation(claim, HOLD):
+        if move_of(claim) != self._task.object["metadata"]["uid"] or not annotation_of(claim, HOLD):
             raise JobFailed("ClaimExists", f"claim {spec['claimName']} is no longer held for the restore")
         return {
             "backup": spec["backupID"],

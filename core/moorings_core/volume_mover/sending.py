@@ -13,9 +13,9 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
 
-from moorings_core.component_helpers.volume_moves import ANY_SECTOR_SIZE, COPYING, HOLDING, annotation
+from moorings_core.component_helpers.volume_moves import ANY_SECTOR_SIZE, COPYING, HOLDING
 from moorings_core.ports.errors import MooringsError, ServerTimeout, ServiceUnavailable, TooManyRequests, reason_of
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotation_of
 from moorings_core.volume_copy.errors import CopyFailed, TargetFull, TargetUnfit
 from moorings_core.volume_copy.tree import root_of
 
@@ -74,7 +74,7 @@ class Sender:
 
     async def _copy(self) -> None:
         source, frozen = self._move.side("source")["volume"], self._move.side("snapshot").get("volume")
-        options = {"any_sector_size": annotation(self._move.object, ANY_SECTOR_SIZE) == "true"}
+        options = {"any_sector_size": annotation_of(self._move.object, ANY_SECTOR_SIZE) == "true"}
         live = await self._source(source)
         async with copier(await self._target() | options) as process:
             if frozen:

@@ -7,12 +7,13 @@ from moorings_core.api.apiextensions import volume_move_crd
 from moorings_core.api.local_client import LocalClient
 from moorings_core.api.requests.context import User
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_MOVES
-from moorings_core.component_helpers.volume_moves import HOLD, annotation, is_mover, phase_of
+from moorings_core.component_helpers.volume_moves import HOLD, is_mover, phase_of
 from moorings_core.controllers.manager import Manager
 from moorings_core.controllers.pvc_pv_protection import ClaimProtection
 from moorings_core.controllers.volumes.moves.controller import VolumeMoveController
 from moorings_core.controllers.volumes.pv_controller_base import PersistentVolumeController
 from moorings_core.ports.errors import ApiError
+from moorings_core.ports.objects import annotation_of
 from moorings_testing import claim, node, pod, until, volume
 
 DRIVER, OWNER = "csi.example.com", {"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "db", "uid": "1"}}
@@ -114,7 +115,7 @@ class World:
 
     async def _write(self):
         found = await self.get(PERSISTENT_VOLUME_CLAIMS, "data")
-        self.is_stopped &= bool(annotation(found, HOLD))
+        self.is_stopped &= bool(annotation_of(found, HOLD))
         if not self.is_stopped and found["spec"].get("volumeName"):
             self.acknowledged = self.content[found["spec"]["volumeName"]] = self.content[found["spec"]["volumeName"]] + 1
 

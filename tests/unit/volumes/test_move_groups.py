@@ -6,10 +6,10 @@ from collections import Counter
 import pytest
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, POD_DISRUPTION_BUDGETS, VOLUME_MOVES
-from moorings_core.component_helpers.volume_moves import GROUP, HOLD, MAX_GROUP, MOVED_FROM, annotation, phase_of
+from moorings_core.component_helpers.volume_moves import GROUP, HOLD, MAX_GROUP, MOVED_FROM, phase_of
 from moorings_core.controllers.volumes.moves import groups
 from moorings_core.controllers.volumes.moves.start import is_over
-from moorings_core.ports.objects import Key, name_of
+from moorings_core.ports.objects import Key, annotation_of, name_of
 from moorings_core.supervise import until as unless
 from moorings_core.swaps.storage.claim_groups import claim_groups
 from moorings_testing import claim, in_memory_api, pod, until
@@ -46,7 +46,7 @@ class GroupWorld(World):
             await self.client.create(VOLUME_MOVES, {"metadata": metadata, "spec": {"claimName": name, "storageClassName": "fast"}})
 
     async def claims_with(self, key):
-        return {name_of(item) for item in (await self.client.list(PERSISTENT_VOLUME_CLAIMS)).items if annotation(item, key)}
+        return {name_of(item) for item in (await self.client.list(PERSISTENT_VOLUME_CLAIMS)).items if annotation_of(item, key)}
 
     async def moved(self):
         async def all_over():

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from moorings_core.component_helpers.storage_class import class_of
-from moorings_core.component_helpers.volume_moves import MOVED_FROM, annotation
-from moorings_core.ports.objects import Key, Object
+from moorings_core.component_helpers.volume_moves import MOVED_FROM
+from moorings_core.ports.objects import Key, Object, annotation_of
 from moorings_core.values import quantity
 
 from .attributes import Attributes
@@ -29,7 +29,7 @@ def check_expansion(cluster: ClusterView, a: Attributes) -> None:
 def _class_of_moved_volume(cluster: ClusterView, claim: Object) -> str:
     """A claim's class is immutable, so after a move only its volume names the class that serves it."""
     volume = cluster.cache.collection("", "persistentvolumes").get(Key("", claim["spec"].get("volumeName") or ""))
-    return class_of(volume.object) if volume is not None and annotation(claim, MOVED_FROM) else ""
+    return class_of(volume.object) if volume is not None and annotation_of(claim, MOVED_FROM) else ""
 
 
 def _storage(claim: Object) -> str:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from moorings_core.component_helpers.volume_moves import HOLD, MOVED_FROM, annotation, is_switched
+from moorings_core.component_helpers.volume_moves import HOLD, MOVED_FROM, is_switched
+from moorings_core.ports.objects import annotation_of
 
 from .attributes import Attributes
 from .plugin import ClusterView, PluginStep
@@ -21,7 +22,7 @@ def check_switch(cluster: ClusterView, a: Attributes) -> None:
     if is_switched(a.new, a.old):
         raise a.forbidden("spec.volumeName of a bound claim is changed only by a VolumeMove")
     for name in (HOLD, MOVED_FROM):
-        if annotation(a.new, name) not in ("", annotation(a.old, name)):
+        if annotation_of(a.new, name) not in ("", annotation_of(a.old, name)):
             raise a.forbidden(f"the annotation {name} is set only by a VolumeMove: remove it from the manifest")
 
 

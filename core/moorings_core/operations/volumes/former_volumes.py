@@ -9,14 +9,14 @@ from dataclasses import replace
 
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUMES, VOLUME_MOVES
 from moorings_core.compatibility.moved_modules import names_moved_to
-from moorings_core.component_helpers.volume_moves import FORMER_OF, MOVED_AT, POLICY, annotation, forgetting, is_former
+from moorings_core.component_helpers.volume_moves import FORMER_OF, MOVED_AT, POLICY, forgetting, is_former
 from moorings_core.component_helpers.volume_nodes import is_stranded, stranded_advice
 from moorings_core.controllers.volumes.moves.preflight import Refused
 from moorings_core.controllers.volumes.moves.start import is_over, uses_volume
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.losses import Loss, LossKind, ObjectName
-from moorings_core.ports.objects import Key, Object, name_of
+from moorings_core.ports.objects import Key, Object, annotation_of, name_of
 from moorings_core.swaps.requests import SwapTimeout
 from moorings_core.swaps.storage.cluster_view import listed
 from moorings_core.terminal.plans import Method, PlanStep
@@ -28,7 +28,7 @@ POLL_SECONDS = 0.05
 async def former_volumes(client: Client, claim: Key | None = None) -> list[Object]:
     """Return the volumes that are kept for a claim, or for any; the one that was left last comes last. Raises ApiError."""
     kept = [each for each in await listed(client, PERSISTENT_VOLUMES, labels=FORMER_OF) if is_former(each)]
-    return sorted((each for each in kept if claim in (None, claim_of(each))), key=lambda each: annotation(each, MOVED_AT))
+    return sorted((each for each in kept if claim in (None, claim_of(each))), key=lambda each: annotation_of(each, MOVED_AT))
 
 
 def claim_of(volume: Object) -> Key:
@@ -37,7 +37,7 @@ def claim_of(volume: Object) -> Key:
 
 
 def _is_deleted(volume: Object) -> bool:
-    return annotation(volume, POLICY) == "Delete"
+    return annotation_of(volume, POLICY) == "Delete"
 
 
 def _refusals(volume: Object, moves: Sequence[Object], nodes: Sequence[Object]) -> list[str]:

@@ -8,14 +8,14 @@ from contextlib import suppress
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, STATEFUL_SETS, VOLUME_MOVES
 from moorings_core.component_helpers.storage_class import class_of
-from moorings_core.component_helpers.volume_moves import COMPLETED, FORMER_OF, KEEP_UNTIL, RESUMING, annotation, phase_of
+from moorings_core.component_helpers.volume_moves import COMPLETED, FORMER_OF, KEEP_UNTIL, RESUMING, phase_of
 from moorings_core.controllers import timestamps
 from moorings_core.controllers.volumes.moves.preflight import Refused, kubectl
 from moorings_core.controllers.volumes.moves.start import is_over
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict, Forbidden, MooringsError, NotFound
 from moorings_core.ports.losses import Loss, LossKind, ObjectName
-from moorings_core.ports.objects import Key, Object, key_of, name_of
+from moorings_core.ports.objects import Key, Object, annotation_of, key_of, name_of
 from moorings_core.swaps.requests import SwapTimeout
 from moorings_core.swaps.storage import moves
 from moorings_core.swaps.storage.cluster_view import listed, read_view
@@ -203,4 +203,4 @@ async def _delete(client: Client, running: Sequence[Object], timeout: float) -> 
 def _kept(volume: Object) -> output.Row:
     claim = former_volumes.claim_of(volume)
     about = {"former volume": volume["metadata"]["name"], "class": class_of(volume), "size": volume["spec"]["capacity"]["storage"]}
-    return {"namespace": claim.namespace, "claim": claim.name, **about, "kept until": annotation(volume, KEEP_UNTIL) or NO_EXPIRY}
+    return {"namespace": claim.namespace, "claim": claim.name, **about, "kept until": annotation_of(volume, KEEP_UNTIL) or NO_EXPIRY}

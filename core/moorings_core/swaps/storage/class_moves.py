@@ -8,12 +8,12 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import PODS, VOLUME_MOVES
-from moorings_core.component_helpers.volume_moves import COPYING, FAILED, GROUP, PENDING, RESUMING, SWAP, annotation, phase_of
+from moorings_core.component_helpers.volume_moves import COPYING, FAILED, GROUP, PENDING, RESUMING, SWAP, phase_of
 from moorings_core.controllers import timestamps
 from moorings_core.controllers.volumes.moves.start import is_over
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.losses import Waiver
-from moorings_core.ports.objects import Key, Object, key_of, labels_of, name_of, uid_of
+from moorings_core.ports.objects import Key, Object, annotation_of, key_of, labels_of, name_of, uid_of
 from moorings_core.swaps.run import SwapRun
 
 from . import moves
@@ -87,7 +87,7 @@ class ClassMoves:
         every = sorted(await listed(self._client, VOLUME_MOVES), key=timestamps.created)
         running = {claim_of(move): move for move in every if not is_over(move) and (self._is_own(move) or claim_of(move) in by_key)}
         own = {key for key, move in running.items() if self._is_own(move) and key in by_key}
-        untried = {key for key, bound in by_key.items() if key not in running and annotation(bound.volume, SWAP) != self._mark}
+        untried = {key for key, bound in by_key.items() if key not in running and annotation_of(bound.volume, SWAP) != self._mark}
         pods = await listed(self._client, PODS) if untried else ()
         last = next((move for key, move in reversed(running.items()) if key not in own), None)
         for group in claim_groups(own | untried, pods):

@@ -10,14 +10,14 @@ from typing import NamedTuple
 from moorings_core.api.bootstrap import storage_objects
 from moorings_core.client.resources import CSI_DRIVERS, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES
 from moorings_core.component_helpers.storage_class import MADE_WITH, class_of, is_default, noted_parameters
-from moorings_core.component_helpers.volume_moves import RETURNED, annotation, move_of
+from moorings_core.component_helpers.volume_moves import RETURNED, move_of
 from moorings_core.config.storage_choice import OF_CLASS, OF_CSI_DRIVER
 from moorings_core.controllers.volumes.moves.preflight import driver_of, is_ephemeral
 from moorings_core.csi_sidecars.class_parameters import fs_type_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import StorageConfig
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object, is_deleting, key_of, name_of
+from moorings_core.ports.objects import Object, annotation_of, is_deleting, key_of, name_of
 from moorings_core.swaps.backend_swap import Status
 
 from .class_objects import find
@@ -33,7 +33,7 @@ class BoundClaim(NamedTuple):
 
     def is_movable(self, *, returned: bool) -> bool:
         """Whether a swap moves it. returned: also if a user has gone back to this volume."""
-        return not is_ephemeral(self.claim) and (returned or not annotation(self.volume, RETURNED))
+        return not is_ephemeral(self.claim) and (returned or not annotation_of(self.volume, RETURNED))
 
 
 async def differences(client: Client, entry: StorageConfig) -> list[str]:
@@ -95,7 +95,7 @@ def made_with(volume: Object, live: Object) -> dict[str, str]:
         return noted
     parameters = dict(live.get("parameters") or {})
     fs_type = (volume["spec"].get("csi") or {}).get("fsType", "")
-    shows_fs_type = fs_type or (annotation(volume, "pv.kubernetes.io/provisioned-by") and volume["spec"].get("volumeMode") != "Block")
+    shows_fs_type = fs_type or (annotation_of(volume, "pv.kubernetes.io/provisioned-by") and volume["spec"].get("volumeMode") != "Block")
     if not shows_fs_type or fs_type_of(parameters) in ("", fs_type):
         return parameters
     others = {name: value for name, value in parameters.items() if not fs_type_of({name: value})}
@@ -108,7 +108,7 @@ async def note_parameters(client: Client, name: str) -> None:
     if live is None:
         return
     for volume in await volumes_of(client, name):
-        if not annotation(volume, MADE_WITH):
+        if not annotation_of(volume, MADE_WITH):
             await annotate_volume(client, volume, {MADE_WITH: json.dumps(made_with(volume, live), sort_keys=True)})
 
 

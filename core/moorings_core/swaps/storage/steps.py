@@ -12,9 +12,9 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 
 from moorings_core.client.resources import CSI_DRIVERS
-from moorings_core.component_helpers.volume_moves import FORMER_OF, SWAP, annotation, is_former
+from moorings_core.component_helpers.volume_moves import FORMER_OF, SWAP, is_former
 from moorings_core.config import load_text, with_storage
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotation_of
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Section
@@ -207,12 +207,12 @@ async def _return_volumes(run: SwapRun, plan: SwapPlan) -> list[str]:
     async def changed() -> list[BoundClaim]:
         stale = [bound for bound in await stale_claims(run.client, old_class, None) if bound.is_movable(returned=False)]
         recent = [bound for bound in stale if bound.volume["metadata"]["creationTimestamp"] >= plan.origin["time"]]
-        return [bound for bound in recent if annotation(bound.volume, SWAP) != run.uid]
+        return [bound for bound in recent if annotation_of(bound.volume, SWAP) != run.uid]
 
     former = {
         volume["metadata"]["labels"][FORMER_OF]: volume["metadata"]["name"]
         for volume in await volumes_of(run.client, plan.name)
-        if is_former(volume) and annotation(volume, SWAP) == run.uid
+        if is_former(volume) and annotation_of(volume, SWAP) == run.uid
     }
     return await ClassMoves(run, f"{run.uid}-back").complete(changed, former)
 

@@ -17,12 +17,11 @@ from moorings_core.client.resources import (
 )
 from moorings_core.component_helpers.csi_names import CAPACITY_MANAGER
 from moorings_core.component_helpers.volume_matching import size
-from moorings_core.component_helpers.volume_moves import annotation
 from moorings_core.controllers.framework import View
 from moorings_core.controllers.volumes.moves.preflight import Refused
 from moorings_core.controllers.volumes.pv_claim_binder import SELECTED_NODE
 from moorings_core.ports.errors import Forbidden
-from moorings_core.ports.objects import Key, Object, is_deleting, key_of, labels_of
+from moorings_core.ports.objects import Key, Object, annotation_of, is_deleting, key_of, labels_of
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.run import SwapRun
 
@@ -181,13 +180,13 @@ async def _create_claim(run: SwapRun, wanted: Object) -> None:
 async def _provision(run: SwapRun, wanted: Object) -> None:
     await _create_claim(run, wanted)
     modes = ", ".join([wanted["spec"]["volumeMode"], *wanted["spec"]["accessModes"]])
-    subject = f"a trial volume on {annotation(wanted, SELECTED_NODE)} ({modes}, namespace {key_of(wanted).namespace})"
+    subject = f"a trial volume on {annotation_of(wanted, SELECTED_NODE)} ({modes}, namespace {key_of(wanted).namespace})"
     while claim := await _own_claim(run):
         if (claim.get("status") or {}).get("phase") == "Bound":
             return
         about = f"involvedObject.name={claim['metadata']['name']},type=Warning"
         events = (await run.client.list(EVENTS, claim["metadata"]["namespace"], fields=about)).items
-        if events and not annotation(claim, SELECTED_NODE):  # how provisioners give a claim back
+        if events and not annotation_of(claim, SELECTED_NODE):  # how provisioners give a claim back
             raise SwapFailed(f"{run.target.backend} has refused {subject}: {events[-1]['message']}")
         await run.waiting_for(f"{subject}: {events[-1]['message']}" if events else subject)
         await asyncio.sleep(POLL_SECONDS)

@@ -15,7 +15,7 @@ from moorings_core.client.resources import (
 )
 from moorings_core.component_helpers.storage_class import restoring_class
 from moorings_core.component_helpers.volume_matching import size
-from moorings_core.component_helpers.volume_moves import HOLD, annotation, move_of
+from moorings_core.component_helpers.volume_moves import HOLD, move_of
 from moorings_core.controllers import pods, timestamps, writes
 from moorings_core.controllers.framework import Intent, LiveRead, Result
 from moorings_core.controllers.volumes.mover_objects import BY_CLAIM, create_held_claim
@@ -25,7 +25,7 @@ from moorings_core.controllers.volumes.moves.state import patch, users_of
 from moorings_core.controllers.volumes.pv_claim_binder import SELECTED_NODE
 from moorings_core.ports.client import Create, ObjectList
 from moorings_core.ports.errors import AlreadyExists, ApiError, NotFound
-from moorings_core.ports.objects import Object, is_deleting, name_of
+from moorings_core.ports.objects import Object, annotation_of, is_deleting, name_of
 
 from .state import TaskState
 
@@ -43,7 +43,7 @@ def begin(state: TaskState) -> Result:
     volume = state.view.get(PERSISTENT_VOLUMES, claim["spec"].get("volumeName") or "")
     if volume is None or not _is_bound(claim) or (volume["spec"].get("claimRef") or {}).get("uid") != claim["metadata"]["uid"]:
         return state.fail("ClaimNotBound", f"claim {name} is not bound, so it has no data")
-    if annotation(claim, HOLD):
+    if annotation_of(claim, HOLD):
         return state.wait(f"waiting until claim {name} has been moved or restored")
     users = users_of(state.view.by_index(PODS, BY_CLAIM, f"{state.namespace}/{name}"))
     try:
@@ -134,7 +134,7 @@ def _take_snapshot(state: TaskState, snapshot_classes: Iterable[Object], driver:
     usable = [each for each in snapshot_classes if each["driver"] == driver]
     if not usable:
         return state.run(snapshot={"unused": f"the driver {driver} has no VolumeSnapshotClass"})
-    chosen = min(usable, key=lambda each: (annotation(each, DEFAULT_SNAPSHOT_CLASS) != "true", each["deletionPolicy"] != "Delete"))
+    chosen = min(usable, key=lambda each: (annotation_of(each, DEFAULT_SNAPSHOT_CLASS) != "true", each["deletionPolicy"] != "Delete"))
     spec = {"volumeSnapshotClassName": name_of(chosen), "source": {"persistentVolumeClaimName": state.spec["claimName"]}}
     metadata = state.metadata(state.name_of(SNAPSHOT))
     snapshot = {"apiVersion": VOLUME_SNAPSHOTS.api_version, "kind": VOLUME_SNAPSHOTS.kind, "metadata": metadata, "spec": spec}
@@ -169,7 +169,7 @@ def _await_copy(state: TaskState, copy: Object) -> Result:
     if _is_bound(copy):
         return state.run(snapshot={"volume": copy["spec"]["volumeName"]})
     events = f"`kubectl -n {state.namespace} events --for pvc/{name_of(copy)}`"
-    if not annotation(copy, SELECTED_NODE):  # how provisioners give a claim back
+    if not annotation_of(copy, SELECTED_NODE):  # how provisioners give a claim back
         return _snapshot_failed(state, f"the driver has refused a temporary volume for it: see {events}")
     return state.wait(f"waiting for a temporary volume from the snapshot: {events}")
 

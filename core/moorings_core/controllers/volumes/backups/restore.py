@@ -9,7 +9,7 @@ from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERS
 from moorings_core.component_helpers.pod_references import claims
 from moorings_core.component_helpers.storage_class import is_default
 from moorings_core.component_helpers.volume_backups import FAILED
-from moorings_core.component_helpers.volume_moves import HOLD, MOVE, annotation, is_mover
+from moorings_core.component_helpers.volume_moves import HOLD, MOVE, is_mover
 from moorings_core.controllers import pods, timestamps, writes
 from moorings_core.controllers.framework import Result, View
 from moorings_core.controllers.volumes.mover_objects import create_held_claim
@@ -17,7 +17,7 @@ from moorings_core.controllers.volumes.moves.placement import ZONE, node_for_new
 from moorings_core.controllers.volumes.moves.preflight import Refused, Wanted
 from moorings_core.controllers.volumes.moves.state import patch
 from moorings_core.controllers.volumes.pv_claim_binder import NO_PROVISIONER, SELECTED_NODE
-from moorings_core.ports.objects import Object, is_deleting, name_of
+from moorings_core.ports.objects import Object, annotation_of, is_deleting, name_of
 
 from .backup import unretained
 from .state import TaskState
@@ -47,7 +47,7 @@ def prepare(state: TaskState) -> Result:
         if volume["metadata"]["creationTimestamp"] < claim["metadata"]["creationTimestamp"]:
             return state.fail("ClaimExists", f"the claim was bound to the existing volume {name_of(volume)}, which is left untouched")
         return state.run(claimUID=claim["metadata"]["uid"], volume=name_of(volume))
-    if not annotation(claim, SELECTED_NODE):  # how provisioners give a claim back
+    if not annotation_of(claim, SELECTED_NODE):  # how provisioners give a claim back
         return state.fail("NoVolume", f"the driver has refused the volume on {state.status['node']}: see {events}")
     return state.wait(f"waiting for the new volume: {events}")
 

@@ -19,13 +19,12 @@ from moorings_core.component_helpers.volume_moves import (
     RETURNED,
     ROLE,
     SWAP,
-    annotation,
     is_former,
     role_of,
 )
 from moorings_core.controllers import timestamps, writes
 from moorings_core.controllers.framework import Intent
-from moorings_core.ports.objects import Object, is_deleting
+from moorings_core.ports.objects import Object, annotation_of, is_deleting
 
 from .objects import SNAPSHOT
 from .state import NEW, MoveState, patch
@@ -61,7 +60,7 @@ def settle_switched(state: MoveState) -> list[Intent]:
         intents.append(patch(PERSISTENT_VOLUMES, source, {"metadata": _kept(state)}))
     # With the policy Delete a volume that is still marked as Released would be deleted.
     if target is not None and role_of(target) == INCOMING and (claim is None or target["status"].get("phase") == "Bound"):
-        policy = "Retain" if source is not None and annotation(source, POLICY) == "Retain" else annotation(target, POLICY)
+        policy = "Retain" if source is not None and annotation_of(source, POLICY) == "Retain" else annotation_of(target, POLICY)
         is_chosen = state.spec.get("volumeName") and SWAP not in (state.move["metadata"].get("labels") or {})
         metadata = UNMARKED | {"annotations": UNMARKED["annotations"] | ({RETURNED: "true"} if is_chosen else {})}
         intents.append(patch(PERSISTENT_VOLUMES, target, {"metadata": metadata, "spec": {"persistentVolumeReclaimPolicy": policy}}))
@@ -73,7 +72,7 @@ def settle_switched(state: MoveState) -> list[Intent]:
 def start_expiry(state: MoveState) -> list[Intent]:
     """Start the time for which the old volume of a completed move is kept."""
     source = state.volume("source")
-    if "keepSeconds" not in state.spec or source is None or not is_former(source) or annotation(source, KEEP_UNTIL):
+    if "keepSeconds" not in state.spec or source is None or not is_former(source) or annotation_of(source, KEEP_UNTIL):
         return []
     until = timestamps.stamp(state.now + timedelta(seconds=state.spec["keepSeconds"]))
     return [patch(PERSISTENT_VOLUMES, source, {"metadata": {"annotations": {KEEP_UNTIL: until}}})]
@@ -84,13 +83,13 @@ def settle_undone(state: MoveState) -> list[Intent]:
     source, target = state.volume("source"), state.volume("target")
     intents = []
     if source is not None and role_of(source) == OUTGOING:
-        policy = {"persistentVolumeReclaimPolicy": annotation(source, POLICY)}
+        policy = {"persistentVolumeReclaimPolicy": annotation_of(source, POLICY)}
         intents.append(patch(PERSISTENT_VOLUMES, source, {"metadata": UNMARKED, "spec": policy}))
     if target is None:
         return intents
     if state.spec.get("volumeName"):
         named = reference(state.claim) if state.claim else {"name": state.spec["claimName"], "uid": state.status["claimUID"]}
-        is_intact = annotation(target, INCOMPLETE) == state.uid and _wrote_nothing(state)
+        is_intact = annotation_of(target, INCOMPLETE) == state.uid and _wrote_nothing(state)
         back = {"metadata": {"annotations": {ROLE: FORMER, **({INCOMPLETE: None} if is_intact else {})}}, "spec": {"claimRef": named}}
         return [*intents, *([patch(PERSISTENT_VOLUMES, target, back)] if role_of(target) == INCOMING else [])]
     if role_of(target) or target["spec"].get("persistentVolumeReclaimPolicy") != "Delete":

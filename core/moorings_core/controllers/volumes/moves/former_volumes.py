@@ -6,11 +6,11 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime
 
 from moorings_core.client.resources import PERSISTENT_VOLUMES, VOLUME_MOVES
-from moorings_core.component_helpers.volume_moves import KEEP_UNTIL, annotation, forgetting, is_former
+from moorings_core.component_helpers.volume_moves import KEEP_UNTIL, forgetting, is_former
 from moorings_core.controllers import timestamps
 from moorings_core.controllers.framework import Intent, LiveRead, Result, View, Watch, WorkKey
 from moorings_core.ports.client import ObjectList, Patch
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotation_of
 
 from .start import uses_volume
 from .state import POLL_SECONDS
@@ -28,7 +28,7 @@ class FormerVolumeController:
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Forget a volume whose time is over, unless a move is returning to it."""
         volume = view.get(PERSISTENT_VOLUMES, key[1])
-        until = timestamps.parse(annotation(volume, KEEP_UNTIL)) if volume is not None and is_former(volume) else None
+        until = timestamps.parse(annotation_of(volume, KEEP_UNTIL)) if volume is not None and is_former(volume) else None
         if volume is None or until is None:
             return Result()
         if until > now:
@@ -43,5 +43,5 @@ class FormerVolumeController:
 
 
 def _kept_for_a_time(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-    if new is not None and annotation(new, KEEP_UNTIL):
+    if new is not None and annotation_of(new, KEEP_UNTIL):
         yield "", new["metadata"]["name"]

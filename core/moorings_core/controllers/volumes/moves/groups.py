@@ -9,19 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from moorings_core.client.resources import VOLUME_MOVES
-from moorings_core.component_helpers.volume_moves import (
-    COPYING,
-    GROUP,
-    GROUP_STALLED_AT,
-    MAX_GROUP,
-    PENDING,
-    PROVISIONING,
-    annotation,
-    phase_of,
-)
+from moorings_core.component_helpers.volume_moves import COPYING, GROUP, GROUP_STALLED_AT, MAX_GROUP, PENDING, PROVISIONING, phase_of
 from moorings_core.controllers import timestamps
 from moorings_core.controllers.framework import Intent
-from moorings_core.ports.objects import Object, is_deleting, key_of
+from moorings_core.ports.objects import Object, annotation_of, is_deleting, key_of
 
 from .state import MoveState, patch
 
@@ -32,7 +23,7 @@ PATIENCE_SECONDS = 120.0
 
 def group_of(move: Object) -> Iterable[str]:
     """Index function."""
-    return (f"{key_of(move).namespace}/{annotation(move, GROUP)}",) if annotation(move, GROUP) else ()
+    return (f"{key_of(move).namespace}/{annotation_of(move, GROUP)}",) if annotation_of(move, GROUP) else ()
 
 
 def partners(state: MoveState) -> list[MoveState]:
@@ -62,7 +53,7 @@ def track_stall(state: MoveState) -> list[Intent]:
         is_stalled = _is_incomplete(state)
     else:
         is_stalled = _is_copying(state) and any(_is_early(other) and not _is_copying(other) for other in partners(state))
-    if is_stalled == bool(annotation(state.move, GROUP_STALLED_AT)):
+    if is_stalled == bool(annotation_of(state.move, GROUP_STALLED_AT)):
         return []
     since = timestamps.stamp(state.now) if is_stalled else None
     return [patch(VOLUME_MOVES, state.move, {"metadata": {"annotations": {GROUP_STALLED_AT: since}}})]
@@ -74,12 +65,12 @@ def _members(state: MoveState) -> Sequence[Object]:
 
 def _is_incomplete(state: MoveState) -> bool:
     members = _members(state)
-    size = annotation(state.move, GROUP).rpartition("/")[2]
+    size = annotation_of(state.move, GROUP).rpartition("/")[2]
     return bool(members) and size != str(len(members)) and all(phase_of(move) == PENDING for move in members)
 
 
 def _is_patient(state: MoveState) -> bool:
-    since = annotation(state.move, GROUP_STALLED_AT)
+    since = annotation_of(state.move, GROUP_STALLED_AT)
     try:
         return not since or timestamps.since(since, state.now) < PATIENCE_SECONDS
     except (ValueError, TypeError):  # users can edit annotations

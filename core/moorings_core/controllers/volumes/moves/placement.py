@@ -21,11 +21,11 @@ from moorings_core.component_helpers.pod_references import claims
 from moorings_core.component_helpers.storage_class import allows_topology
 from moorings_core.component_helpers.tolerations import Tolerations
 from moorings_core.component_helpers.volume_matching import size
-from moorings_core.component_helpers.volume_moves import READ_ON, annotation
+from moorings_core.component_helpers.volume_moves import READ_ON
 from moorings_core.component_helpers.volume_nodes import is_node_path, reaches
 from moorings_core.controllers import conditions
 from moorings_core.controllers.framework import View
-from moorings_core.ports.objects import Object, labels_of, name_of
+from moorings_core.ports.objects import Object, annotation_of, labels_of, name_of
 from moorings_core.scheme.selectors import from_label_selector
 from moorings_core.values.quantity import render
 
@@ -61,7 +61,7 @@ def plan_move(spec: Object, claim: Object | None, users: Sequence[Object], view:
     if relocates:
         check_relocation(users, spec["claimName"], node, view)
     former = wanted.volume
-    if former is not None and _is_ambiguous(former, view) and (relocates or annotation(former, READ_ON) != name_of(node)):
+    if former is not None and _is_ambiguous(former, view) and (relocates or annotation_of(former, READ_ON) != name_of(node)):
         raise Refused(f"the path of volume {name_of(former)} may hold other data on {name_of(node)}: {_pin_advice(former)}")
     return MovePlan(source, wanted, name_of(node) if near or not readers else readers[0], name_of(node), relocates, room)
 
@@ -107,7 +107,7 @@ def _is_ambiguous(volume: Object, view: View) -> bool:
 
 
 def _pin_advice(volume: Object) -> str:
-    term = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [annotation(volume, READ_ON) or "NODE"]}]}
+    term = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [annotation_of(volume, READ_ON) or "NODE"]}]}
     change = json.dumps({"spec": {"nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}}}, separators=(",", ":"))
     return f"name its node with `kubectl patch pv {name_of(volume)} -p '{change}'`"
 

@@ -8,12 +8,12 @@ from typing import NamedTuple
 from moorings_core.client.resources import PERSISTENT_VOLUMES, STORAGE_CLASSES, VOLUME_ATTRIBUTES_CLASSES
 from moorings_core.component_helpers.storage_class import class_of
 from moorings_core.component_helpers.volume_matching import BOUND_BY_CONTROLLER, size
-from moorings_core.component_helpers.volume_moves import INCOMPLETE, annotation, is_former, move_of
+from moorings_core.component_helpers.volume_moves import INCOMPLETE, is_former, move_of
 from moorings_core.controllers.controller_ref import controller_of
 from moorings_core.controllers.framework import View
 from moorings_core.controllers.volumes.pv_claim_binder import NO_PROVISIONER
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotation_of
 
 
 class Refused(MooringsError):
@@ -45,7 +45,7 @@ def source_of(claim: Object | None, name: str, view: View) -> Object:
         raise Refused(
             f"claim {name} is ephemeral and is not moved: it ends with its owner, and the next one gets a new volume of its class"
         )
-    if not annotation(claim, BOUND_BY_CONTROLLER):
+    if not annotation_of(claim, BOUND_BY_CONTROLLER):
         helps = f"{kubectl('annotate pvc', claim)} {BOUND_BY_CONTROLLER}=yes"
         raise Refused(
             f"the manifest of claim {name} names its volume, and would no longer apply: remove spec.volumeName there, then `{helps}`"
@@ -144,7 +144,7 @@ def _former(spec: Object, claim: Object, view: View) -> Wanted:
         raise Refused(
             f"the claim has grown to {requested(claim)}, and {name} has {capacity}: `moorings volume move --class {class_of(volume)}`"
         )
-    if spec.get("discardChanges") and annotation(volume, INCOMPLETE):
+    if spec.get("discardChanges") and annotation_of(volume, INCOMPLETE):
         raise Refused(
             f"an earlier return may have overwritten a part of {name}: only a return that copies, without --discard, completes it"
         )

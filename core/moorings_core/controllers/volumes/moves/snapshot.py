@@ -7,13 +7,13 @@ from __future__ import annotations
 
 from moorings_core.client.resources import STORAGE_CLASSES, VOLUME_SNAPSHOT_CLASSES, VOLUME_SNAPSHOTS
 from moorings_core.component_helpers.storage_class import restoring_class
-from moorings_core.component_helpers.volume_moves import annotation, move_of
+from moorings_core.component_helpers.volume_moves import move_of
 from moorings_core.controllers import timestamps
 from moorings_core.controllers.framework import Intent, LiveRead, Result
 from moorings_core.controllers.volumes.pv_claim_binder import SELECTED_NODE
 from moorings_core.ports.client import Create, ObjectList
 from moorings_core.ports.errors import AlreadyExists, ApiError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotation_of
 
 from . import groups
 from .objects import SNAPSHOT, create_claim, metadata
@@ -81,7 +81,7 @@ def _restore(state: MoveState, snapshot: Object, source: Object, storage_class: 
 def _restored(state: MoveState, claim: Object) -> Result:
     if (claim.get("status") or {}).get("phase") == "Bound":
         return state.update(snapshot={"volume": claim["spec"]["volumeName"]})
-    if not annotation(claim, SELECTED_NODE):
+    if not annotation_of(claim, SELECTED_NODE):
         return _unused(state, "the driver has refused to restore it")
     return state.wait(f"waits for claim {state.name_of(SNAPSHOT)}")
 

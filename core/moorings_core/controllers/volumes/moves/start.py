@@ -16,7 +16,6 @@ from moorings_core.component_helpers.volume_moves import (
     PROVISIONING,
     RESUMING,
     ROLE,
-    annotation,
     is_former,
     phase_of,
 )
@@ -24,7 +23,7 @@ from moorings_core.controllers import timestamps, writes
 from moorings_core.controllers.controller_ref import controller_of
 from moorings_core.controllers.framework import Result, View
 from moorings_core.controllers.volumes.pv_claim_binder import SELECTED_NODE
-from moorings_core.ports.objects import Object, name_of, uid_of
+from moorings_core.ports.objects import Object, annotation_of, name_of, uid_of
 
 from . import groups, hold, snapshot
 from .objects import create_claim, sides
@@ -96,10 +95,10 @@ def provisioning(state: MoveState, source: Object) -> Result:
     if new is None:
         return state.do([create_claim(state, NEW, target["node"], target["size"], _new_spec(state, source))])
     if (former := state.volume("target")) is not None and is_former(former) and state.spec.get("volumeName"):
-        first_writer = annotation(former, INCOMPLETE) or state.uid
+        first_writer = annotation_of(former, INCOMPLETE) or state.uid
         marks = {"metadata": {"annotations": {ROLE: INCOMING, INCOMPLETE: first_writer}}, "spec": {"claimRef": reference(new)}}
         return state.do([patch(PERSISTENT_VOLUMES, former, marks)])
-    if annotation(new, SELECTED_NODE) != target["node"]:  # how provisioners give a claim back
+    if annotation_of(new, SELECTED_NODE) != target["node"]:  # how provisioners give a claim back
         return state.fail(f"the driver has refused the new volume on {target['node']}: see {events_of(state)}")
     if (new.get("status") or {}).get("phase") != "Bound":
         return state.wait(f"waits for the new volume: {events_of(state)}")

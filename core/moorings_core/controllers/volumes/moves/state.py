@@ -9,13 +9,13 @@ from functools import cached_property
 from typing import Any
 
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_MOVES
-from moorings_core.component_helpers.volume_moves import FAILED, FORGOTTEN, HOLD, annotation, is_mover, move_of, phase_of, role_of
+from moorings_core.component_helpers.volume_moves import FAILED, FORGOTTEN, HOLD, is_mover, move_of, phase_of, role_of
 from moorings_core.controllers import conditions, timestamps, writes
 from moorings_core.controllers.framework import Intent, PendingEvent, Result, View
 from moorings_core.controllers.volumes.attachdetach import claim_keys
 from moorings_core.controllers.volumes.mover_objects import BY_CLAIM, BY_MOVE
 from moorings_core.ports.client import Patch
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, annotation_of
 
 NEW = "new"
 POLL_SECONDS = 1.0
@@ -63,7 +63,7 @@ class MoveState:
     @property
     def hold(self) -> str:
         """The claim's annotation, if an attempt of this move has written it."""
-        found = annotation(self.claim, HOLD) if self.claim else ""
+        found = annotation_of(self.claim, HOLD) if self.claim else ""
         return found if found.startswith(f"{self.uid}/") else ""
 
     @cached_property

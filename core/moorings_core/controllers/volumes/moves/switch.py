@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
-from moorings_core.component_helpers.volume_moves import HOLD, INCOMING, MOVED_FROM, OUTGOING, POLICY, ROLE, annotation, role_of
+from moorings_core.component_helpers.volume_moves import HOLD, INCOMING, MOVED_FROM, OUTGOING, POLICY, ROLE, role_of
 from moorings_core.component_helpers.volume_nodes import reaches
 from moorings_core.controllers.framework import Result
 from moorings_core.controllers.volumes.pv_claim_binder import OLD_PROVISIONER, PROVISIONER, SELECTED_NODE
-from moorings_core.ports.objects import Object, name_of
+from moorings_core.ports.objects import Object, annotation_of, name_of
 
 from .preflight import driver_of
 from .state import MoveState, patch
@@ -45,7 +45,7 @@ def misplaced(state: MoveState, target: Object) -> list[Object]:
 
 
 def _retained(volume: Object, role: str, claim: Object) -> Object:
-    policy = annotation(volume, POLICY) if role_of(volume) else volume["spec"].get("persistentVolumeReclaimPolicy", "Retain")
+    policy = annotation_of(volume, POLICY) if role_of(volume) else volume["spec"].get("persistentVolumeReclaimPolicy", "Retain")
     return {
         "metadata": {"annotations": {ROLE: role, POLICY: policy}},
         "spec": {"persistentVolumeReclaimPolicy": "Retain", "claimRef": reference(claim)},
@@ -55,6 +55,6 @@ def _retained(volume: Object, role: str, claim: Object) -> Object:
 def _switched(state: MoveState, claim: Object, target: Object) -> Object:
     """Pods that can't have the new volume stay held until they are deleted."""
     known = {PROVISIONER: driver_of(target), OLD_PROVISIONER: driver_of(target), SELECTED_NODE: state.side("target")["node"]}
-    annotations: Object = {name: value or None for name, value in known.items() if annotation(claim, name)}
+    annotations: Object = {name: value or None for name, value in known.items() if annotation_of(claim, name)}
     annotations |= {MOVED_FROM: claim["spec"]["volumeName"]} | ({} if misplaced(state, target) else {HOLD: None})
     return {"metadata": {"annotations": annotations}, "spec": {"volumeName": name_of(target)}}
