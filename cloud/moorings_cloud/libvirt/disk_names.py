@@ -74,6 +74,8 @@ def owner_of(cluster: str) -> str:
 def encode(name: str) -> str:
     """Return a name as a part of another one; names too long for a file's become their digest."""
     found = _escaped(name)
+    if found.endswith(DONE):  # it would pass for the mark of another volume
+        found = found.replace(".", "%2E")
     return found if len(found) <= LONGEST else hashlib.sha256(name.encode()).hexdigest()
 
 

@@ -8,7 +8,7 @@ import subprocess
 from xml.etree import ElementTree
 
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from moorings_cloud.libvirt import check
@@ -71,6 +71,7 @@ def test_a_machine_s_addresses_are_those_of_its_own_interfaces():
 
 
 @given(st.text(min_size=1, max_size=60), st.text(min_size=1, max_size=20), st.sampled_from(["disk", "snapshot"]))
+@example(".done", "pool", "disk")
 def test_names_of_volumes_say_what_they_are(name, pool, kind):
     own = encode(name)
     for each in (VolumeName("abc", kind, own), VolumeName("abc", kind, own, ("disk", pool, own))):
