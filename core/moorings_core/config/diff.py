@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from fractions import Fraction
 from typing import Any, NamedTuple
@@ -16,6 +17,7 @@ from .passwords import FIELD as PASSWORD
 
 WORDS = {"cidrs": "CIDRs", "id": "ID", "gc": "GC"}
 """Parts of names that are not written as other words are"""
+URL_PASSWORD = re.compile(r"(://[^/:@\s]*:)[^/\s]*@")
 DERIVED = ("timing", "topology")
 AMOUNTS = ("memory", "disk", "max_size", "container_log_max_size")
 NAMED = ("storage", "addons", "nodes")
@@ -58,7 +60,7 @@ def shown(value: Any) -> str:
         return f"{{{inner}}}"
     if isinstance(value, list | tuple):
         return f"[{', '.join(map(shown, value))}]"
-    return str(value) if value != "" else '""'
+    return URL_PASSWORD.sub(r"\1...@", str(value)) if value != "" else '""'
 
 
 def _between(path: str, old: Any, new: Any) -> Iterator[Change]:

@@ -78,6 +78,8 @@ def amount(low: int = 0) -> Check:
         if given and given < low:
             unit = "Mi" if str(value).isdecimal() and given << 20 >= low else "Gi"
             hint = f"; did you mean {value}{unit}?" if str(value).isdecimal() else ""
+            if str(value).endswith("m"):
+                return f"expected at least {low >> 20}Mi, got {value!r}, in which m means thousandths; did you mean {value[:-1]}Mi?"
             return f"expected at least {low >> 20}Mi, got {value!r}, which is {given} bytes{hint}"
         return ""
 

@@ -109,7 +109,7 @@ async def test_a_time_out_names_the_node_and_rolls_back(world):
 async def test_a_swap_that_cannot_retire_fails_and_frees_the_queue(world, monkeypatch):
     monkeypatch.setattr(phases, "CLEANUP_SECONDS", 0)
     world.answers["n2", "network", "retire"] = "busy"
-    with pytest.raises(SwapTimeout, match=r"the new choice stays.*n2: busy"):
+    with pytest.raises(SwapTimeout, match=r"the new configuration stays.*n2: busy"):
         await run_swap(world.client, ROUTED | {"timeoutSeconds": 3})
     assert (await run_swap(world.client, {"port": "services", "backend": "ebpf"}))["phase"] == "Completed"
 
@@ -228,10 +228,12 @@ async def test_a_password_stays_in_a_patch_and_goes_in_a_replacement(world):
 
 
 async def test_a_backend_whose_validation_crashes_does_not_block_the_queue(world, tmp_path):
-    source = "from moorings_core.ports.parameters import *\ndeclared = Declaration([Parameter('size', 'text', '', check=str.strip)])"
+    source = "from moorings_core.ports.parameters import *\ndeclared = Declaration([Parameter('size', 'text', '', check=__import__)])"
     install(tmp_path, "brittle", source, "[moorings.cloud]\nbrittle = brittle\n[moorings.cloud.parameters]\nbrittle = brittle:declared\n")
-    with importable(tmp_path), pytest.raises(SwapRefused, match=r"strip.*nothing was changed"):
-        await patience.wait_for(run_swap(world.client, {"port": "cloud", "backend": "brittle", "parameters": {"size": 5}}), 10)
+    with importable(tmp_path), pytest.raises(SwapRefused, match=r"no_such_module.*nothing was changed"):
+        await patience.wait_for(
+            run_swap(world.client, {"port": "cloud", "backend": "brittle", "parameters": {"size": "no_such_module"}}), 10
+        )
     await run_swap(world.client, ROUTED)
 
 
