@@ -253,7 +253,7 @@ class Agent:
         rotation = CertificateRotation(name, self._options.credentials, self._client, server.http, self._events)
         await server.http.start(None, PORT, agent_context(self._options.credentials))
         keys = {"certificate rotation": rotation.run, "CA rotation": CaRotation(name, self._client, rotation).run}
-        restarts = AgentRestarts(self._client, name, self._config)
+        restarts = AgentRestarts(self._client, name, self._config, self._status.pressure)
         nat = NatTraversal(self._client, name, self._options.addresses)
         serving = self._serve({**keys, "shutdown": self._shutdown.run, "restarts": restarts.run, "NAT traversal": nat.run})
         await until(self._shutdown.done, until(restarts.due, serving))

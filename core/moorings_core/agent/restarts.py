@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Mapping
 from pathlib import Path
 
 from moorings_core.client.resources import NODES
@@ -23,9 +23,14 @@ PLUGINS = "kubelet.imageCredentialProviderBinDir"
 class AgentRestarts(RestartFollower):
     """Reports on the Node."""
 
-    def __init__(self, client: Client, node: str, config: ClusterConfig) -> None:
+    def __init__(self, client: Client, node: str, config: ClusterConfig, pressure: Callable[[], Collection[str]] = tuple) -> None:
         super().__init__(client, f"node/{node}", config, OF_AGENTS)
         self._node = node
+        self._pressure = pressure
+
+    def troubles(self) -> Mapping[str, str]:
+        """Also return the node's pressure conditions, under which it is about to evict pods."""
+        return {**super().troubles(), **dict.fromkeys(self._pressure(), "an eviction threshold is met")}
 
     def unusable(self, config: ClusterConfig, changed: Collection[str]) -> Iterator[Problem]:
         """Yield the changed paths that this node can't use. Blocks."""

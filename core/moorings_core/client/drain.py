@@ -19,10 +19,11 @@ from moorings_core.ports.errors import ApiError, Conflict, MooringsError, NotFou
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Key, Object, key_of, name_of, uid_of
 
+from .drain_health import forget_baseline, note_baseline
 from .health import HealthCheck, Unhealthy
 from .last_replicas import WAITS, LastReplicas
 from .paging import all_of
-from .resources import NODES, PERSISTENT_VOLUMES, PODS
+from .resources import NODES, PERSISTENT_VOLUMES, PODS, VOLUME_SNAPSHOT_CONTENTS
 
 POLL_SECONDS = 0.2
 
@@ -75,6 +76,8 @@ async def drain(
     if refusals := [loss.refusal for loss in losses if not loss.is_allowed(waivers)]:
         raise DrainRefused(f"{node} was not removed: {'; '.join(refusals)}")
     lines = [f"lost: {loss}" for loss in losses]
+    if Waiver.SKIP_HEALTH_CHECK in waivers or Waiver.ALLOW_STRANDING in waivers:
+        await forget_baseline(client, node)
     cordoned = await cordon(client, node)
     if not running:
         return lines
@@ -85,7 +88,8 @@ async def drain(
     last = LastReplicas(client, (pod for pod in pods if key_of(pod) not in doomed), node_returns=False) if spares_replicas else None
     health = HealthCheck(client, timeout, waivers, report or (lambda line: None))
     try:
-        await health.record(without_pods=doomed)
+        if is_checked:
+            health.baseline = await note_baseline(client, node, doomed)
         kept = await evict(client, pods, timeout, report, last)
         if kept and Waiver.IGNORE_BUDGETS not in waivers:
             reasons = "; ".join(f"{name}: {reason}" for name, reason in kept.items())
@@ -93,7 +97,7 @@ async def drain(
             raise DrainRefused(f"{node} was not removed, because it still has pods after {timeout:g}s: {reasons}. {advice}")
         if is_checked:  # otherwise nothing waits for their replacements
             await _delete(client, [pod for pod in pods if pod_name(pod) in kept])
-        await health.confirm("its drain", without_nodes=[node])
+        await health.confirm("its drain", without_nodes=[node], restarts_pods=True)
     except BaseException as error:
         if cordoned:
             await uncordon(client, node)
@@ -107,7 +111,9 @@ async def read_placement(client: Client, names: Collection[str] = ()) -> Placeme
     """Read where pods and volumes are. names: of machines that may still have data, although their Node is deleted."""
     deleted: list[Object] = [{"metadata": {"name": name}, "spec": {}} for name in names]
     nodes = [*deleted, *await all_of(client, NODES)]
-    return Placement(nodes, await all_of(client, PODS), await all_of(client, PERSISTENT_VOLUMES))
+    return Placement(
+        nodes, await all_of(client, PODS), await all_of(client, PERSISTENT_VOLUMES), await all_of(client, VOLUME_SNAPSHOT_CONTENTS)
+    )
 
 
 async def _delete(client: Client, pods: Sequence[Object]) -> None:

@@ -31,6 +31,8 @@ IDLE_FACTOR = 4
 """A pause lasts this many times as long as the survey before it, which limits the load on a large cluster"""
 LEAST_SECONDS = 10.0
 """Even a command with a short timeout has to complete one survey"""
+SETTLE_SECONDS = 10.0
+"""How long a restarted container without a readiness probe has to stay up"""
 SKIP_ADVICE = f"{Waiver.SKIP_HEALTH_CHECK.flag} continues without this check"
 
 
@@ -66,13 +68,38 @@ async def survey(client: Client, *, without_nodes: Collection[str] = (), without
 
     def judge() -> Survey:
         readings = [
-            *workload_health.of_workloads(controllers, pods, nodes),
+            *workload_health.of_workloads(controllers, pods, nodes, is_draining=bool(without_nodes)),
             *workload_health.of_services(services, slices),
             *workload_health.of_claims(claims),
         ]
         return Survey(readings, workload_health.probe_seconds(pods))
 
     return await asyncio.to_thread(judge)  # in a server, a large cluster would hold up the requests
+
+
+class _Recovery:
+    """The objects of a baseline that have not been seen healthy yet."""
+
+    def __init__(self, baseline: Baseline, settle_seconds: float) -> None:
+        self._baseline = baseline
+        self._settle_seconds = settle_seconds
+        self._healthy_since: dict[str, float] = {}
+
+    def awaited(self, readings: Sequence[Reading]) -> list[str]:
+        problems = {}
+        for reading in readings:
+            if self._baseline.is_missed_by(reading):
+                self._healthy_since.pop(reading.id, None)
+                problems[reading.id] = str(reading)
+            elif reading.id in self._baseline.levels and self._is_settling(reading):
+                problems[reading.id] = f"{reading.name.kind} {reading.name} has not stayed up for {self._settle_seconds:g} s"
+        self._baseline = Baseline({name: self._baseline.levels[name] for name in problems})
+        return list(problems.values())
+
+    def _is_settling(self, reading: Reading) -> bool:
+        """This machine's own observation ends the wait if a node's clock is ahead, or new pods keep coming."""
+        observed = time.monotonic() - self._healthy_since.setdefault(reading.id, time.monotonic())
+        return max(observed, time.time() - reading.started) < self._settle_seconds
 
 
 async def await_health(
@@ -82,14 +109,18 @@ async def await_health(
     change: str,
     progress: Callable[[str], Awaitable[None]],
     without_nodes: Collection[str] = (),
+    *,
+    restarts_pods: bool = False,
 ) -> None:
     """Return once each object of a baseline has been seen at its level, or is deleted. Raises Unhealthy, which names the others.
 
     They need not be healthy at the same moment, which a large cluster never is. progress: gets what is awaited.
     """
     problem = "the API does not answer"
+    settle_seconds = SETTLE_SECONDS if restarts_pods else 0
+    recovery = _Recovery(baseline, settle_seconds)
     with suppress(TimeoutError):
-        async with asyncio.timeout(max(seconds, LEAST_SECONDS)):
+        async with asyncio.timeout(max(seconds, LEAST_SECONDS) + settle_seconds):
             while baseline.levels:
                 started = time.monotonic()
                 try:
@@ -97,11 +128,8 @@ async def await_health(
                 except (ApiError, OSError) as error:  # the change may be a restart of the server
                     problem = f"the API does not answer: {error}"
                 else:
-                    worse = list(filter(baseline.is_missed_by, readings))
-                    if not worse:
+                    if not (problem := enumeration(recovery.awaited(readings))):
                         break
-                    baseline = Baseline({reading.id: baseline.levels[reading.id] for reading in worse})
-                    problem = enumeration([str(reading) for reading in worse])
                     await progress(f"the workloads to recover: {problem}")
                 await asyncio.sleep(max(POLL_SECONDS, min(IDLE_FACTOR * (time.monotonic() - started), LEAST_SECONDS)))
             return
@@ -116,21 +144,21 @@ class HealthCheck:
         self._seconds = seconds
         self._is_skipped = Waiver.SKIP_HEALTH_CHECK in waivers
         self._say = say
-        self._baseline = Baseline({})
+        self.baseline = Baseline({})
         self._awaited = ""
 
-    async def record(self, without_pods: Collection[Key] = ()) -> None:
-        """Record what is healthy now, apart from pods whose loss the user has accepted."""
+    async def record(self) -> None:
+        """Record what is healthy now."""
         if self._is_skipped:
             return
-        found = await survey(self._client, without_pods=without_pods)
-        self._baseline = Baseline.of(found.readings)
-        for note in () if without_pods else found.notes:
+        found = await survey(self._client)
+        self.baseline = Baseline.of(found.readings)
+        for note in found.notes:
             self._say(f"  {note}")
 
-    async def confirm(self, change: str, without_nodes: Collection[str] = ()) -> None:
+    async def confirm(self, change: str, without_nodes: Collection[str] = (), *, restarts_pods: bool = False) -> None:
         """Wait until all of that is healthy again, without the help of nodes that are about to go."""
-        await await_health(self._client, self._baseline, self._seconds, change, self._show, without_nodes)
+        await await_health(self._client, self.baseline, self._seconds, change, self._show, without_nodes, restarts_pods=restarts_pods)
 
     async def _show(self, awaited: str) -> None:
         if awaited != self._awaited:

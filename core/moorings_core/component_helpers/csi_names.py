@@ -27,3 +27,7 @@ def is_attachment_name(name: str) -> bool:
 def unique_name(driver: str, handle: str) -> str:
     """Return a volume's name in a Node's status."""
     return f"kubernetes.io/csi/{driver}^{handle}"
+
+
+SNAPSHOT_TOPOLOGY = "storage.moorings.dev/topology"
+"""JSON of the topology of the driver that took a snapshot: only it can delete one that is on one node."""

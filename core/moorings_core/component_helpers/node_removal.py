@@ -10,10 +10,11 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from moorings_core.ports.losses import Loss, LossKind, ObjectName, Waiver
-from moorings_core.ports.objects import Key, Object, annotations_of, is_deleting, key_of, labels_of, name_of
+from moorings_core.ports.objects import Key, Object, annotation_of, annotations_of, is_deleting, key_of, labels_of, name_of
 
 from . import pod_references
 from .conditions import is_ready
+from .csi_names import SNAPSHOT_TOPOLOGY
 from .node_affinity import is_selected
 from .tolerations import Tolerations
 from .volume_nodes import is_node_path, is_released, reaches
@@ -22,17 +23,24 @@ from .workload_health import owner_of
 MIRROR = "kubernetes.io/config.mirror"
 ZONE = "topology.kubernetes.io/zone"
 HOSTNAME = "kubernetes.io/hostname"
+DATA_ADVICE = {
+    "PersistentVolumeClaim": "`moorings volume move --node` moves a claim",
+    "PersistentVolume": "`moorings volume forget` deletes the old volumes of moves",
+    "VolumeSnapshot": "a snapshot can't move, so restore or delete it",
+}
 COMMON_LABELS = ("kubernetes.io/os", "kubernetes.io/arch", "topology.kubernetes.io/region")
 
 
 class Placement:
     """Where a cluster's pods and volumes are."""
 
-    def __init__(self, nodes: Iterable[Object], pods: Iterable[Object], volumes: Iterable[Object]) -> None:
+    def __init__(
+        self, nodes: Iterable[Object], pods: Iterable[Object], volumes: Iterable[Object], snapshot_contents: Iterable[Object] = ()
+    ) -> None:
         self.nodes = {name_of(node): node for node in nodes}
         self._arrivals: list[Object] = []
         self._pods: dict[str, list[Object]] = defaultdict(list)
-        self._local: dict[str, list[Object]] = defaultdict(list)
+        self._local: dict[str, list[ObjectName]] = defaultdict(list)
         self._by_affinity: dict[str, list[Object]] = defaultdict(list)
         self._by_claim: dict[Key, Object] = {}
         self._ready = Counter[str]()
@@ -43,11 +51,16 @@ class Placement:
         for volume in volumes:
             claim = _claim_of(volume)
             if homes := pinned_values(volume) & hosts.keys():
-                self._local[hosts[min(homes)]].append(volume)
+                home = hosts[min(homes)]
+                self._local[home].append(_volume_name(volume, f"on {home}"))
             elif claim and volume["spec"].get("nodeAffinity"):
                 self._by_affinity[json.dumps(volume["spec"]["nodeAffinity"])].append(volume)
             if claim:
                 self._by_claim[claim] = volume
+        for content in snapshot_contents:
+            snapshot = content["spec"]["volumeSnapshotRef"]
+            for home in {hosts[value] for value in _topology_values(content) & hosts.keys()}:
+                self._local[home].append(ObjectName("VolumeSnapshot", snapshot["namespace"], snapshot["name"], f"a snapshot on {home}"))
 
     def expect(self, name: str, labels: Mapping[str, str], taints: Sequence[Object] = (), zone: str = "") -> None:
         """Count on a node that the same change adds. Of the labels that it will get by itself, the present nodes tell."""
@@ -61,8 +74,8 @@ class Placement:
         return [pod for name in names for pod in self._pods.get(name, ())]
 
     def data_on(self, names: Iterable[str]) -> list[ObjectName]:
-        """Return the claims and volumes whose data is on the disks of some nodes."""
-        return [_volume_name(volume, f"on {name}") for name in names for volume in self._local.get(name, ())]
+        """Return the claims, volumes and snapshots whose data is on the disks of some nodes."""
+        return [stored for name in names for stored in self._local.get(name, ())]
 
     def relabelling_losses(self, name: str, labels: Mapping[str, str | None], taints: Sequence[Object] = ()) -> list[Loss]:
         """Return the pods that a node no longer admits with other labels, where None removes one, and with further taints."""
@@ -90,7 +103,9 @@ class Placement:
                 local += [_volume_name(volume, place) for volume in volumes if is_node_path(volume)]
                 disks += [_volume_name(volume, place) for volume in volumes if not is_node_path(volume)]
         losses = [
-            Loss(LossKind.DATA, "the data of", local, "`moorings volume move` can move it first", Waiver.ALLOW_DATA_LOSS),
+            Loss(
+                LossKind.DATA, "the data of", local, "; ".join(sorted({DATA_ADVICE[name.kind] for name in local})), Waiver.ALLOW_DATA_LOSS
+            ),
             Loss(LossKind.NODE, "the last node for the volumes of", disks, waiver=Waiver.ALLOW_STRANDING),
             *self._of_evictions(pods, staying),
         ]
@@ -178,6 +193,13 @@ def _admits(node: Object, pod: Object, volumes: Iterable[Object]) -> bool:
 
 def _node_affinity(pod: Object) -> Object:
     return (pod["spec"].get("affinity") or {}).get("nodeAffinity") or {}
+
+
+def _topology_values(content: Object) -> set[str]:
+    try:
+        return set(json.loads(annotation_of(content, SNAPSHOT_TOPOLOGY)).values())
+    except (ValueError, AttributeError, TypeError):  # absent, or edited
+        return set()
 
 
 def _owner_uid(pod: Object) -> str:

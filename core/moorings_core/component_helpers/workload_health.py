@@ -7,13 +7,14 @@ Source: core/v1 Probe, for its timers; discovery/v1 EndpointConditions, where an
 from __future__ import annotations
 
 import hashlib
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from datetime import datetime
 from typing import NamedTuple
 
 from moorings_core.ports.losses import ObjectName
-from moorings_core.ports.objects import Object, is_deleting, key_of, labels_of, uid_of
+from moorings_core.ports.objects import Object, condition_of, is_deleting, key_of, labels_of, uid_of
 
 from .conditions import is_ready
 
@@ -23,6 +24,7 @@ ENDPOINTS = "has no ready endpoint"
 ADDRESS = "has no load balancer address"
 BINDING = "is not Bound"
 MAX_PROBE_SECONDS = 60.0
+NOT_SPREAD = "didn't match pod topology spread constraints"
 SERVICE_NAME = "kubernetes.io/service-name"
 
 
@@ -41,6 +43,8 @@ class Reading:
     uid: str
     symptom: str
     level: Level
+    started: float = 0.0
+    """The timestamp of the latest start of a container that is Ready without a probe, and so has proved nothing yet"""
 
     @property
     def id(self) -> str:
@@ -72,6 +76,15 @@ class Baseline:
         """Return about 15 bytes for each level."""
         return " ".join(f"{name}:{level.healthy}:{level.wanted}" for name, level in self.levels.items())
 
+    def merged(self, other: Baseline) -> Baseline:
+        """Return the higher level of each object."""
+        higher = {name: max(level, self.levels.get(name, level)) for name, level in other.levels.items()}
+        return Baseline({**self.levels, **higher})
+
+    def missed_by(self, readings: Iterable[Reading]) -> Baseline:
+        """Return the levels that some readings fall short of."""
+        return Baseline({reading.id: self.levels[reading.id] for reading in readings if self.is_missed_by(reading)})
+
     def is_missed_by(self, reading: Reading) -> bool:
         """Whether an object has fewer healthy parts than before, and scaling it down does not explain that."""
         before = self.levels.get(reading.id)
@@ -80,20 +93,27 @@ class Baseline:
         return reading.level.healthy < min(before.healthy, reading.level.wanted)
 
 
-def of_workloads(controllers: Mapping[str, Sequence[Object]], pods: Iterable[Object], nodes: Collection[str]) -> Iterator[Reading]:
+def of_workloads(
+    controllers: Mapping[str, Sequence[Object]], pods: Iterable[Object], nodes: Collection[str], *, is_draining: bool = False
+) -> Iterator[Reading]:
     """Yield a reading for each top-level controller, and for each pod without one.
 
     controllers: by kind. nodes: those on which a pod counts as Ready. What belongs to any other node is not expected to run.
+    is_draining: a cordoned node still counts as a topology domain, so pods that wait for their spread are judged after its deletion.
     """
     known = {uid_of(controller): controller for group in controllers.values() for controller in group}
     ready = Counter[str]()
     present = Counter[str]()
     misplaced = Counter[str]()
+    started = defaultdict[str, float](float)
     others: dict[str, ObjectName] = {}
     for pod in filter(is_expected_to_run, pods):
         name, uid = _workload_of(pod, known)
         node = pod["spec"].get("nodeName")
         if node in nodes and is_ready(pod):
+            ready[uid] += 1
+            started[uid] = max([started[uid], *_unprobed_starts(pod)])
+        elif is_draining and NOT_SPREAD in (condition_of(pod, "PodScheduled") or {}).get("message", ""):
             ready[uid] += 1
         if node and node not in nodes:
             misplaced[uid] += 1
@@ -108,10 +128,10 @@ def of_workloads(controllers: Mapping[str, Sequence[Object]], pods: Iterable[Obj
             wanted = controller["spec"].get("replicas", 1)
             if kind == "DaemonSet":
                 wanted = (controller.get("status") or {}).get("desiredNumberScheduled", 0) - misplaced[uid]
-            yield Reading(ObjectName.of(kind, controller), uid, READY_PODS, Level(min(ready[uid], wanted), wanted))
+            yield Reading(ObjectName.of(kind, controller), uid, READY_PODS, Level(min(ready[uid], wanted), wanted), started[uid])
     for uid, name in others.items():
         wanted = present[uid] - misplaced[uid] if name.kind == "Node" else present[uid]
-        yield Reading(name, uid, READINESS if name.kind == "Pod" else READY_PODS, Level(ready[uid], wanted))
+        yield Reading(name, uid, READINESS if name.kind == "Pod" else READY_PODS, Level(ready[uid], wanted), started[uid])
 
 
 def of_services(services: Iterable[Object], slices: Iterable[Object]) -> Iterator[Reading]:
@@ -158,10 +178,9 @@ def probe_seconds(pods: Iterable[Object]) -> float:
 
 
 def is_expected_to_run(pod: Object) -> bool:
-    """Whether a pod has neither ended nor been deleted. One that should never end counts even if it has failed."""
-    phase = (pod.get("status") or {}).get("phase")
-    is_permanent = not owner_of(pod) and pod["spec"].get("restartPolicy", "Always") == "Always"
-    return not is_deleting(pod) and (is_permanent or phase not in ("Succeeded", "Failed"))
+    """Whether a pod has neither ended nor been deleted. A failed one still counts if no controller replaces it."""
+    endings = ("Succeeded", "Failed") if owner_of(pod) else ("Succeeded",)
+    return not is_deleting(pod) and (pod.get("status") or {}).get("phase") not in endings
 
 
 def owner_of(obj: Object) -> Object:
@@ -176,3 +195,11 @@ def _workload_of(pod: Object, known: Mapping[str, Object]) -> tuple[ObjectName, 
     if owner["uid"] in known and (parent := owner_of(known[owner["uid"]])).get("uid") in known:
         owner = parent
     return ObjectName(owner["kind"], key_of(pod).namespace, owner["name"]), owner["uid"]
+
+
+def _unprobed_starts(pod: Object) -> Iterator[float]:
+    unprobed = {container["name"] for container in pod["spec"]["containers"] if not container.get("readinessProbe")}
+    for status in pod["status"].get("containerStatuses") or ():
+        running = (status.get("state") or {}).get("running") or {}
+        if status["name"] in unprobed and running.get("startedAt"):
+            yield datetime.fromisoformat(running["startedAt"]).timestamp()

@@ -20,6 +20,7 @@ from typing import Any, Protocol
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
+from moorings_core.component_helpers.csi_names import SNAPSHOT_TOPOLOGY
 from moorings_core.kubelet.csi.driver_registration import Driver
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict
@@ -30,8 +31,7 @@ from .finalizers import has, set_finalizers, with_, without
 from .freshness import is_current
 from .retry_triggers import is_retry_triggered
 
-TOPOLOGY = "storage.moorings.dev/topology"
-"""JSON of the topology of the driver that took a snapshot: only it can delete one that is on one node."""
+TOPOLOGY = SNAPSHOT_TOPOLOGY
 SYNC_SECONDS, READY_SECONDS, LOOK_AGAIN = 600.0, 1.0, 2.0
 
 

@@ -54,7 +54,7 @@ async def plan_swap(client: Client, spec: Spec, stored_text: str, *, checked: bo
             expected = await forecast(client, spec, source, target)
             step = replace(step, losses=expected.losses, refusals=expected.refusals, notes=[*step.notes, *expected.notes])
     except Forbidden as error:
-        step = replace(step, notes=[*step.notes, f"only --dry-run shows the losses with your rights: {error}"])
+        step = replace(step, notes=[*step.notes, f"with your rights, only --dry-run shows the losses beforehand: {error}"])
     if status.get("phase") == Phase.REFUSED:
         known = step.obstacles
         refusals = [*step.refusals, *(line for line in status["message"].splitlines() if line not in known)]

@@ -9,6 +9,7 @@ from contextlib import suppress
 
 from moorings_core.config import load_text
 from moorings_core.ports.client import Client
+from moorings_core.ports.losses import Loss
 from moorings_core.swaps.backend_swap import Phase, Spec, Status, section_of, status_of, target_of
 from moorings_core.swaps.choice import Choice, config_of
 from moorings_core.swaps.node_barrier import ABSENT, some
@@ -36,6 +37,8 @@ class SwapProgress:
                 nodes_by_state[state].append(node)
         self._node_states.update(states.items())
         lines = [f"  {some(nodes)}: {state}" for state, nodes in nodes_by_state.items()]
+        if status.get("phase") not in (Phase.CHECKING, Phase.REFUSED):  # the plan may be older, or made with fewer rights
+            lines += [f"  giving up {Loss.from_json(loss)}" for loss in status.get("losses", ())]
         lines += [f"  {note}" for note in status.get("notes", ())]
         if status.get("phase", Phase.PENDING) != Phase.PENDING:
             lines.append(f"{self._section}: {status['phase']}")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from abc import ABC, abstractmethod
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 
 from moorings_core import problems
@@ -56,6 +56,10 @@ class RestartFollower(ABC):
     async def publish(self, report: str) -> None:
         """Show the report in the API. Raises ApiError."""
 
+    def troubles(self) -> Mapping[str, str]:
+        """Return what is wrong with this process now, by name."""
+        return problems.current()
+
     async def start_error(self) -> str:
         """Return why this process has not started as it was asked to, once that is known."""
         await asyncio.sleep(SETTLE_SECONDS)
@@ -88,6 +92,7 @@ class RestartFollower(ABC):
         request = restart_of(config_map)
         if check and check.id != self._report.checked:
             self._report = replace(self._report, checked=check.id, objection=await asyncio.to_thread(self._objection, check.settings))
+            self._report = replace(self._report, troubles=tuple(self.troubles()))
         if self._compared != (stored, self._report.checked):  # the Secret is not watched: a check follows a change of passwords
             await self._compare(stored)
             self._compared = (stored, self._report.checked)
@@ -95,7 +100,8 @@ class RestartFollower(ABC):
             error = await self.start_error() if self._has_just_started else await self._restart(stored, request)
             if self.due.is_set():
                 return
-            troubles = "; ".join(f"{name}: {message}" for name, message in problems.current().items())
+            troubles = "; ".join(f"{name}: {message}" for name, message in self.troubles().items())
+            self._report = replace(self._report, troubles=tuple(self.troubles()))
             self._report = replace(self._report, restarted=request.id, error=error[:MAX_TEXT], problems=troubles[:MAX_TEXT])
         self._has_just_started = False
         if self._report != self._published:

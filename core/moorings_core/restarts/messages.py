@@ -54,6 +54,9 @@ class Report:
     restarted: str = ""
     error: str = ""
     problems: str = ""
+    """At the restart, as `NAME: MESSAGE`"""
+    troubles: Sequence[str] = ()
+    """The names of the problems at the last check or restart"""
 
 
 def encode(message: Check | Restart | Report) -> str:
@@ -78,7 +81,8 @@ def restart_of(config_map: Object) -> Restart | None:
 def report_of(value: str | None) -> Report:
     """Return a report, of which a node may have written anything."""
     tree = _decode(value)
-    return Report(_texts(tree, "outdated"), *(_text(tree, name) for name in ("checked", "objection", "restarted", "error", "problems")))
+    texts = {name: _text(tree, name) for name in ("checked", "objection", "restarted", "error", "problems")}
+    return Report(outdated=_texts(tree, "outdated"), troubles=_texts(tree, "troubles"), **texts)
 
 
 def _decode(value: str | None) -> Object:

@@ -38,6 +38,10 @@ async def forecast(client: Client, spec: Spec, source: Choice, target: Choice) -
         from .storage.forecast import forecast as storage_forecast  # it imports the volume controllers
 
         return await storage_forecast(client, spec, source, target)
+    if port == "store":
+        gap = await call_backend(target.backend, partial(_Gap, port, source, target))
+        if Capability.DURABILITY in gap.missing and not gap.doubt:
+            return Forecast(refusals=[f"the store {target.backend} loses all data when the server stops; choose a durable one"])
     if source == target or port not in LOSSES:
         return Forecast()
     return Forecast([loss async for loss in LOSSES[port](client, source, target) if loss.objects])

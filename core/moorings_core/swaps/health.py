@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 
-from moorings_core.client.health import LEAST_SECONDS, SKIP_ADVICE, Unhealthy, await_health, survey
+from moorings_core.client.health import LEAST_SECONDS, SETTLE_SECONDS, SKIP_ADVICE, Unhealthy, await_health, survey
 from moorings_core.component_helpers.workload_health import ADDRESS, Baseline
 from moorings_core.limits import MAX_HEALTH_READINGS
 from moorings_core.ports.losses import Loss, LossKind, Waiver
@@ -43,10 +43,10 @@ async def await_probes(run: SwapRun) -> None:
         await asyncio.sleep(seconds)
 
 
-async def confirm_health(run: SwapRun, change: str, seconds: float | None = None) -> None:
+async def confirm_health(run: SwapRun, change: str, seconds: float | None = None, *, restarts_pods: bool = False) -> None:
     """Wait until what was healthy before the swap is healthy again, by default for the swap's timeout. Raises Unhealthy."""
     if BASELINE not in run.state:
         return
     seconds = run.timeout if seconds is None else seconds
-    await run.extend(seconds + 2 * LEAST_SECONDS)
-    await await_health(run.client, Baseline.from_text(run.state[BASELINE]), seconds, change, run.waiting_for)
+    await run.extend(seconds + SETTLE_SECONDS + 2 * LEAST_SECONDS)
+    await await_health(run.client, Baseline.from_text(run.state[BASELINE]), seconds, change, run.waiting_for, restarts_pods=restarts_pods)

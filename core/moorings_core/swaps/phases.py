@@ -97,7 +97,7 @@ class SwapLeader:
 
     async def _retire(self, run: SwapRun) -> None:
         await self._steps.retire(run)
-        await health.confirm_health(run, "the swap")
+        await self._steps.confirm(run)
 
     async def lead(self) -> None:
         """Return when the swap has ended. Raises ApiError if its status can't be written."""
@@ -172,7 +172,11 @@ class SwapLeader:
         if failure is None:
             await self._enter(transition.success, {})
         elif transition.failure is Phase.FAILED or (is_committed and self._steps.is_irreversible(run)):
-            context = f"{self._record.status['message']}; the rollback" if phase is Phase.ROLLING_BACK else "the new choice stays, but it"
+            context = (
+                f"{self._record.status['message']}; the rollback"
+                if phase is Phase.ROLLING_BACK
+                else "the new configuration stays, but the swap"
+            )
             await self._enter(Phase.FAILED, {"reason": failure.reason, "message": f"{context} did not finish: {failure.message}"})
         elif not self._steps.is_irreversible(run):
             await self._enter(transition.failure, {"reason": failure.reason, "message": failure.message})

@@ -9,6 +9,7 @@ from typing import Any
 
 from moorings_core.ports.objects import Object
 
+from . import health
 from .backend_swap import SwapFailed
 from .choice import Choice
 from .directives import Report, Stage, has_agent
@@ -54,6 +55,10 @@ class Steps:
     async def retire(self, run: SwapRun) -> None:
         """Remove the source. No rollback follows a failure."""
         await self.on_nodes(run, Stage.RETIRE)
+
+    async def confirm(self, run: SwapRun) -> None:
+        """See that the workloads are well without the source. No rollback follows a failure."""
+        await health.confirm_health(run, "the swap")
 
     async def roll_back(self, run: SwapRun) -> None:
         """Return to the source from any point of prepare, switch or verify."""

@@ -130,11 +130,12 @@ async def remove(
                 losses = await drain.drain(client, node, timeout, running=running, force=force, report=say, waivers=waivers)
             for loss in losses:
                 say(f"  {loss}")
-            with step(f"removing {node}"):
-                await power.cut(Disk(lab.layout, node))
-                await node_processes.power_off(lab.layout, node)  # first: an agent that starts registers the Node again
-                await node_removal.delete_node(client, node, timeout)
-                await leave(lab, node)
+            async with node_removal.confirmed_removal(client, [node], timeout):
+                with step(f"removing {node}"):
+                    await power.cut(Disk(lab.layout, node))
+                    await node_processes.power_off(lab.layout, node)  # first: an agent that starts registers the Node again
+                    await node_removal.delete_node(client, node, timeout)
+                    await leave(lab, node)
         finally:
             await client.close()
 

@@ -8,15 +8,28 @@ import sys
 import pytest
 import yaml
 
-from moorings_testing import config_map, deployment, pod
+from moorings_testing import claim, config_map, deployment, pod
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
 IMAGE = "moorings.dev/busybox:1"
 FILE = {
     "cloud": {"backend": "metal"},
+    "storage": [{"name": "local", "backend": "hostpath", "default": True}],
     "services": {"dns": {"hosts": {"db.example": ["192.0.2.9"]}}},
     "lab": {"profile": "default", "nodes": [{"name": "server", "roles": ["server"]}, {"name": "node-1"}, {"name": "node-2"}]},
 }
+SNAPSHOT = """
+apiVersion: snapshot.storage.k8s.io/v1
+kind: VolumeSnapshotClass
+metadata: {name: copies}
+driver: hostpath.csi.moorings.dev
+deletionPolicy: Delete
+---
+apiVersion: snapshot.storage.k8s.io/v1
+kind: VolumeSnapshot
+metadata: {name: nightly}
+spec: {volumeSnapshotClassName: copies, source: {persistentVolumeClaimName: data}}
+"""
 
 
 @pytest.fixture
@@ -76,9 +89,10 @@ def test_a_node_stays_if_its_pods_do_not_start_elsewhere(own):
     deploy(own, {"envFrom": [{"configMapRef": {"name": "settings"}}]})
     node = own.get("pods")["items"][0]["spec"]["nodeName"]
     own.delete("configmap", "settings")
-    result = own.moorings("node", "remove", node, "--wait", "15", check=False)
-    assert result.returncode == 1
-    assert f"{node} was not removed" in result.stderr and "Deployment default/app has 0 of 1 pods Ready" in result.stderr
+    for _ in range(2):  # the second run must not take the harm of the first as its baseline
+        result = own.moorings("node", "remove", node, "--wait", "10", check=False)
+        assert result.returncode == 1
+        assert f"{node} was not removed" in result.stderr and "Deployment default/app has 0 of 1 pods Ready" in result.stderr
     assert not own.get("node", node)["spec"].get("unschedulable")
 
     own.apply(yaml.safe_dump(config_map("settings")))
@@ -91,3 +105,28 @@ def test_a_node_stays_if_its_pods_do_not_start_elsewhere(own):
     for reason in ("it is the last Ready replica", "you would lose the last Ready replicas"):
         assert reason in own.moorings("node", "remove", other, "--wait", "15", check=False).stderr
         assert own.get("deployment", "app")["status"]["readyReplicas"] == 1
+
+
+def test_a_snapshot_keeps_its_node_but_a_spread_over_nodes_does_not(own):
+    spread = {"maxSkew": 1, "topologyKey": "kubernetes.io/hostname", "whenUnsatisfiable": "DoNotSchedule"}
+    deploy(own, {}, topologySpreadConstraints=[spread | {"labelSelector": {"matchLabels": {"app": "app"}}}])
+    own.kubectl("scale", "deployment/app", "--replicas=2")
+    own.apply(yaml.safe_dump(claim("data", size="64Mi", metadata={"annotations": {"volume.kubernetes.io/selected-node": "node-2"}})))
+    own.apply(SNAPSHOT)
+    own.kubectl("wait", "volumesnapshot/nightly", "--for=jsonpath={.status.readyToUse}=true", "--timeout=60s")
+    own.kubectl("rollout", "status", "deployment/app", "--timeout=60s")
+    assert "default/nightly (a snapshot on node-2)" in own.moorings("node", "remove", "node-2", check=False).stderr
+    own.moorings("node", "remove", "node-2", "--allow-data-loss")
+    assert [(item["spec"]["nodeName"], item["status"]["phase"]) for item in own.get("pods")["items"]] == [("node-1", "Running")] * 2
+
+
+def test_a_harmful_setting_reaches_only_the_first_agent(own, tmp_path):
+    file = tmp_path / "cluster.yaml"
+    file.write_text(yaml.safe_dump(FILE | {"kubelet": {"evictionHard": {"memory.available": "5000Gi"}}}))
+    for _ in range(2):
+        result = own.moorings("apply", f"-f{file}", "--timeout", "25", check=False, timeout=200)
+        assert result.returncode == 1
+        assert "node-1 is not well since its restart" in result.stderr and "MemoryPressure" in result.stderr
+        assert "node-2: restarting" not in result.stderr
+    file.write_text(yaml.safe_dump(FILE))
+    assert "node-1: back after" in own.moorings("apply", f"-f{file}").stderr

@@ -1,6 +1,7 @@
 """What counts as worse than before, and what a swap does about it."""
 
 import asyncio
+from datetime import UTC, datetime
 
 import pytest
 from tests.unit.swaps.world import swap_world
@@ -126,7 +127,7 @@ async def test_a_swap_that_costs_a_replica_is_rolled_back(world, harmful_swap):
 
 
 async def test_harm_from_retiring_fails_the_swap_and_the_status_says_so(world, harmful_swap):
-    with pytest.raises(SwapRefused, match="the new choice stays"):
+    with pytest.raises(SwapRefused, match="the new configuration stays"):
         await harmful_swap("retire")
     (finding,) = await failed_swaps(world.client)
     assert "default/web has 1 of 2" in finding.text and finding.advice
@@ -143,3 +144,27 @@ async def test_the_pods_of_a_node_that_fails_are_missed(world):
     baseline = await baseline_of(world)
     await world.set_status("n1", conditions=[{"type": "Ready", "status": "Unknown"}])
     assert await worse(world, baseline) == ["Deployment default/web has 1 of 2 pods Ready"]
+
+
+async def test_a_pod_without_an_owner_may_complete_but_not_fail(world):
+    await world.api.create(*(pod(name, node="n1", ready=True, restartPolicy="Never") for name in ("succeeded", "failed")))
+    baseline = await baseline_of(world)
+    for name in ("succeeded", "failed"):
+        await fail(world, name)
+        await set_status(world, PODS, name, phase=name.title())
+    assert await worse(world, baseline) == ["Pod default/failed is not Ready"]
+
+
+async def test_a_container_that_crashes_soon_after_its_restart_is_not_healthy(world, monkeypatch):
+    monkeypatch.setattr(health, "SETTLE_SECONDS", 600)
+    baseline = await baseline_of(world)
+    running = {"running": {"startedAt": f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}"}}
+    await set_status(world, PODS, "web-n1", containerStatuses=[{"name": "main", "state": running}])
+    lines = asyncio.Queue()
+    waiting = asyncio.create_task(health.await_health(world.client, baseline, 60, "a move", lines.put, restarts_pods=True))
+    assert "default/web has not stayed up" in await lines.get()
+    await fail(world, "web-n1")
+    while "has 1 of 2 pods Ready" not in await lines.get():
+        assert not waiting.done()
+    await world.client.patch(DEPLOYMENTS, "web", "default", {"spec": {"replicas": 1}})
+    await waiting

@@ -96,3 +96,13 @@ async def test_the_definition_of_an_earlier_release_gains_the_new_fields_and_nev
     for definition in (new, old):
         await upgrade_definitions(api.client, [definition])
         assert "losses" in status_fields(await api.client.get(CUSTOM_RESOURCE_DEFINITIONS, "backendswaps.moorings.dev"))
+
+
+def test_the_password_in_a_url_is_not_shown():
+    wanted = load_text("server: {store: {backend: etcd, parameters: {endpoints: ['http://u:p@ss@127.0.0.1:1']}}}")
+    assert changed_fields(load_text(""), wanted)[-1].values == "nothing -> [http://u:...@127.0.0.1:1]"
+
+
+async def test_reading_alone_refuses_a_store_in_memory(api):
+    step = await plan_swap(api.client, {"port": "store", "backend": "memory"}, "", checked=False)
+    assert "loses all data" in step.obstacles[0]

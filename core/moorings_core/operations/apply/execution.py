@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -13,6 +13,7 @@ from moorings_core.operations.admin_client import connected
 from moorings_core.operations.swapping import Say
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.losses import Waiver
 from moorings_core.restarts.settings import is_within
 from moorings_core.swaps.backend_swap import Phase, Status
 from moorings_core.swaps.choice import Section
@@ -22,7 +23,7 @@ from moorings_core.terminal.plan_review import Review
 from moorings_core.terminal.plans import Plan, PlanStep
 from moorings_core.terminal.progress import say
 
-from .change_plan import ApplyMethod, swapped_section
+from .change_plan import ApplyMethod, restarts, swapped_section
 from .differences import Differences
 from .file_update import store_file
 from .options import ApplyOptions
@@ -114,6 +115,7 @@ class Execution:
         changed = {step.change.path for step in self._differences.changes} | {path for process in processes for path in process.outdated}
         if not any(is_within(path, SIMULATION) for path in changed):  # these remove nodes and fail pods on purpose
             await self._health.record()
+        await self._confirm_earlier_restarts(processes)
         left: list[Process] = []
         for process in sorted(processes, key=lambda process: process.id != unsettled):  # one that may be broken is repaired first
             # The node may have been switched off or restarted while others had their turn.
@@ -125,11 +127,26 @@ class Execution:
                 self._show(f"left to you: {advice}: {', '.join(titles)}")
         return "partly left to you" if left else None
 
+    async def _confirm_earlier_restarts(self, processes: Sequence[Process]) -> None:
+        """A repeated command must not carry the settings to the next process while the first one suffers from them."""
+        waiting = [process for process in processes if process.outdated]
+        if restarts(self._differences.changes) or not waiting:
+            return
+        shared = {name for process in waiting for name in process.troubles}
+        for process in processes:
+            if process.report and process.report.problems and not process.outdated:
+                await self._confirm(process, shared | {name for name in process.troubles if f"{name}: " not in process.report.problems})
+
+    async def _confirm(self, process: Process, earlier_troubles: Collection[str]) -> None:
+        if Waiver.SKIP_HEALTH_CHECK not in self._options.waivers:
+            await self._restarts.confirm(process.id, earlier_troubles, self._differences.text)
+
     async def _restart(self, process: Process, changed: set[str]) -> bool:
         """Bring a process up to date if it needs that; return False if the user has to."""
         paths = [path for path in changed if is_within(path, process.sections)]
         if process.outdated:
             await self._restarts.restart(process)
+            await self._confirm(process, process.troubles)
             await self._health.confirm(f"the restart of {process.title}")
         if not paths:
             return True

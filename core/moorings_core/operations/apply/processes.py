@@ -41,6 +41,11 @@ class Process:
         return OF_SERVERS if self.is_server else OF_AGENTS
 
     @property
+    def troubles(self) -> set[str]:
+        """Its failing components, and its node's pressure conditions."""
+        return set(self.report.troubles) if self.report and self.is_running else set()
+
+    @property
     def outdated(self) -> list[str]:
         """The fields that a restart would bring up to the stored file."""
         return [path for path in self.report.outdated if not is_within(path, self.kept)] if self.report and self.is_running else []

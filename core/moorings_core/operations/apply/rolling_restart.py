@@ -8,13 +8,15 @@ from __future__ import annotations
 import asyncio
 import secrets
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Collection
 from contextlib import suppress
 
+from moorings_core.client.health import SKIP_ADVICE, Unhealthy
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.config.passwords import extract_passwords
 from moorings_core.operations.swapping import Say
+from moorings_core.polling import Attempts
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Conflict, MooringsError
 from moorings_core.restarts.messages import CHECK, RESTART, Check, Report, Restart, check_of, encode, restart_of
@@ -25,6 +27,7 @@ from moorings_core.swaps.stored_file import annotate
 from .processes import Process, find_process, list_processes
 
 POLL_SECONDS = 0.2
+RECHECK_SECONDS = 2.0
 BUSY = "another `moorings apply` is running: repeat this command when it has finished"
 GIVE_UP = f"kubectl -n {NAMESPACE} annotate configmap {NAME} {RESTART}-"
 
@@ -91,6 +94,17 @@ class RollingRestart:
             raise RestartFailed(f"{process.title}: {back.report.error or f'it still runs with another {back.outdated[0]}'}")
         warning = f"; it reports: {back.report.problems}" if back.report.problems else ""
         self._say(f"  {process.title}: back after {time.monotonic() - started:.1f} s{warning}")
+
+    async def confirm(self, identity: str, earlier: Collection[str], text: str) -> None:
+        """Wait until a restarted process has no troubles but earlier ones; some pass as it starts up. Raises Unhealthy."""
+        async for attempt in Attempts(self._timeout, RECHECK_SECONDS):
+            if attempt > 1:
+                await self.check(text)
+            process = await find_process(self._client, identity)
+            if process is None or process.report is None or not (new := process.troubles.difference(earlier)):
+                return
+            problem = f"{process.title} is not well since its restart ({process.report.problems or some(new)})"
+        raise Unhealthy(f"{problem}. Correct the file, or apply the previous one; {SKIP_ADVICE}")
 
     async def _await_return(self, request: Restart) -> Process | None:
         process: Process | None = None

@@ -69,7 +69,8 @@ class Shrinking:
         try:
             for name in self.names:
                 await self._drain(name)
-            await for_all("removing nodes", {name: name for name in self.names}, self._remove)
+            async with node_removal.confirmed_removal(self._client, self.names, self._session.options.timeout):
+                await for_all("removing nodes", {name: name for name in self.names}, self._remove)
         finally:
             for name in cordoned:
                 with suppress(NotFound):

@@ -116,12 +116,13 @@ async def remove(
                 )
             for loss in losses:
                 say(f"  {loss}")
-        with step(f"removing the machine of {name}"):  # first: its agent would register the Node again
-            await asyncio.to_thread(cluster.machines.remove, name)
-        if await asyncio.to_thread(cluster.machines.find, name):
-            raise CloudNodeError(f"the cloud still has the machine of {name}: run the command again")
-        if node is not None:
-            await node_removal.delete_node(cluster.client, name, timeout)
+        async with node_removal.confirmed_removal(cluster.client, [name], timeout):
+            with step(f"removing the machine of {name}"):  # first: its agent would register the Node again
+                await asyncio.to_thread(cluster.machines.remove, name)
+            if await asyncio.to_thread(cluster.machines.find, name):
+                raise CloudNodeError(f"the cloud still has the machine of {name}: run the command again")
+            if node is not None:
+                await node_removal.delete_node(cluster.client, name, timeout)
 
 
 @asynccontextmanager

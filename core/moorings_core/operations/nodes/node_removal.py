@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Collection, Sequence
+from collections.abc import AsyncIterator, Collection, Sequence
+from contextlib import asynccontextmanager
 
 from moorings_core.client.drain import POLL_SECONDS, DrainRefused
+from moorings_core.client.drain_health import noted_baseline
+from moorings_core.client.health import HealthCheck
 from moorings_core.client.resources import NODES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
 from moorings_core.ports.losses import Loss, LossKind, ObjectName, Waiver
 from moorings_core.terminal.plans import Method, PlanStep
+from moorings_core.terminal.progress import say
 
 
 class NodeNotDeleted(MooringsError):
@@ -27,6 +31,16 @@ def removal_step(name: str, losses: Sequence[Loss], waivers: Collection[Waiver],
     """Return the step that drains and removes a node. disk: what is deleted with it. Pure."""
     node = Loss(LossKind.NODE, "the node", [ObjectName("Node", "", name, f"with {disk}" if disk else "")])
     return PlanStep(f"node {name}", "remove", Method.DRAIN, losses=[node, *losses], waivers=waivers, error=DrainRefused)
+
+
+@asynccontextmanager
+async def confirmed_removal(client: Client, names: Sequence[str], timeout: float) -> AsyncIterator[None]:
+    """After a block that deletes drained nodes, wait for their workloads: some pods can only be placed then. Raises Unhealthy."""
+    health = HealthCheck(client, timeout, (), say)
+    for name in names:
+        health.baseline = health.baseline.merged(await noted_baseline(client, name))
+    yield
+    await health.confirm(f"the removal of {', '.join(names)}", restarts_pods=True)
 
 
 async def delete_node(client: Client, name: str, timeout: float) -> None:

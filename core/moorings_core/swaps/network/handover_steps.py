@@ -126,7 +126,7 @@ class HandoverSteps(Steps):
         await handover_drain.uncordon(run, name)
         # Across a partition, pods may not be Ready before all have moved. The verification still waits for them.
         if Waiver.ALLOW_PARTITION not in run.waivers:
-            await confirm_health(run, f"the drain of {name}", handover_drain.seconds_of(run))
+            await confirm_health(run, f"the drain of {name}", handover_drain.seconds_of(run), restarts_pods=True)
             if probes_services:  # only now, because the drain may have evicted the DNS servers
                 await on_each(run, [name], partial(probe_dns, run))
         await run.note(f"{name} uses {run.target.backend}; a new pod there reached one on {partner}")

@@ -17,11 +17,12 @@ from moorings_core.ports.errors import Forbidden
 from moorings_core.ports.losses import Forecast, Loss, LossKind, ObjectName
 from moorings_core.ports.objects import Object, key_of, name_of
 from moorings_core.ports.parameters import Capability
-from moorings_core.swaps.backend_swap import Spec, section_of
+from moorings_core.swaps.backend_swap import Spec, SwapFailed, section_of
 from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.node_barrier import some
 
 from . import future_claims
+from .checks import check_driver
 from .cluster_view import listed
 from .drift import BoundClaim, bound_claims, is_stale
 from .former_classes import StorageInventory, former_suffix
@@ -89,6 +90,10 @@ async def _of_change(client: Client, swap: ClassSwap, claims: Sequence[Object]) 
     if dropped := list(filter(swap.drops, (Capability.BLOCK_VOLUMES, Capability.SHARED_VOLUMES))):
         losses += await future_claims.losses(client, claims, swap.stops_serving, f"{plan.target.backend} has no {' or '.join(dropped)}")
     refusals = list(_unsupported(swap))
+    try:
+        await check_driver(client, plan)
+    except SwapFailed as refusal:
+        refusals.insert(0, str(refusal))
     notes = [*_move_notes(swap), *_reclaim_notes(swap)]
     if not swap.moving:
         return Forecast(losses, refusals, notes)

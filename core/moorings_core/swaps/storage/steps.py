@@ -10,15 +10,17 @@ import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import replace
+from functools import partial
 
 from moorings_core.client.resources import CSI_DRIVERS
-from moorings_core.component_helpers.volume_moves import FORMER_OF, SWAP, is_former
+from moorings_core.component_helpers.volume_moves import FORMER_OF, RETURNED, SWAP, is_former
 from moorings_core.config import load_text, with_storage
-from moorings_core.ports.objects import Object, annotation_of
+from moorings_core.ports.objects import Object, annotation_of, key_of
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Section
 from moorings_core.swaps.directives import Report, Stage
+from moorings_core.swaps.health import confirm_health
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import CLEANUP_SECONDS, Steps
@@ -59,7 +61,6 @@ class StorageSteps(Steps):
             if plan.old_entry is None and plan.old_class is not None:
                 raise SwapFailed(f"the cluster file has no {run.section}: `kubectl delete storageclass {plan.name}` removes that class")
             return
-        await checks.check_driver(run.client, plan)
         await checks.check_csi_driver(run.client, plan)
         await checks.check_controller(run.client, plan)
         await run.note(*await checks.check_claims(run.client, plan))
@@ -100,14 +101,9 @@ class StorageSteps(Steps):
         plan = _plan(run)
         if plan.removes:
             return
-
-        async def left_behind() -> list[BoundClaim]:
-            stale = await stale_claims(run.client, plan.change.wanted, None)
-            return [bound for bound in stale if bound.is_movable(returned=plan.moves_returned_volumes)]
-
         await run.extend(MOVING_SECONDS)
         forward = ClassMoves(run, run.uid)
-        problems = some(await forward.complete(left_behind, {}), "; ")
+        problems = some(await forward.complete(partial(_left_behind, run, plan), {}), "; ")
         if problems and not await forward.has_switched_any():
             raise SwapFailed(problems)
         await run.remember(problems=problems)
@@ -119,6 +115,15 @@ class StorageSteps(Steps):
             await self.on_nodes(run, Stage.RETIRE)
         if problems := run.state.get("problems"):
             raise SwapFailed(f"{problems}. See `moorings volume moves`; repeat the swap to move the remaining volumes")
+
+    async def confirm(self, run: SwapRun) -> None:
+        """A workload may have recovered only because its user has returned it to the old volume."""
+        has_moved = bool(run.state.get("moves"))
+        await confirm_health(run, "the swap", restarts_pods=has_moved)
+        left = await _left_behind(run, _plan(run)) if has_moved else ()
+        if returned := [bound for bound in left if annotation_of(bound.volume, RETURNED)]:
+            claims = some([str(key_of(bound.claim)) for bound in returned])
+            raise SwapFailed(f"these claims are on their old volumes again: {claims}. Repeat the swap to move them, or swap the class back")
 
     async def roll_back(self, run: SwapRun) -> None:
         """Restore class, file and drivers, and return the volumes that the swap has changed."""
@@ -144,6 +149,11 @@ class StorageSteps(Steps):
             if plan.reconfigures_driver or sum(driver.backend == plan.target.backend for driver in plan.drivers.values()) > 1:
                 return Report(error="its agent is of an earlier release, which can't change a running storage driver: upgrade it first")
         return Report()
+
+
+async def _left_behind(run: SwapRun, plan: SwapPlan) -> list[BoundClaim]:
+    stale = await stale_claims(run.client, plan.change.wanted, None)
+    return [bound for bound in stale if bound.is_movable(returned=plan.moves_returned_volumes)]
 
 
 def _plan(run: SwapRun) -> SwapPlan:
