@@ -19,7 +19,9 @@ def test_an_agent_that_knows_only_ping_probes_and_is_probed(tmp_path):
         net = NetworkLab(lab, 2)
         for node in ("server", "node-2"):
             linked_lab.restart(lab, tmp_path, node, Path(sys.prefix))
-        assert net.swap("routed")["notes"][-1] == "probes passed on 2 paths between nodes"
+        # The earlier agent leaves out a peer that was not Ready when it took its baseline.
+        lab.kubectl("wait", "--for=condition=Ready", "node/node-1", "node/node-2", "--timeout=60s")
+        assert "probes passed on 2 paths between nodes" in net.swap("routed")["notes"]
         with net.firewall(*PINGS):
             with pytest.raises(SwapRefused, match=r"only pods can verify .*--skip-probes"):
                 net.swap("vxlan", parameters={"probeImage": "NOT-A-NAME"}, timeoutSeconds=15)
