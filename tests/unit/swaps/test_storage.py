@@ -14,16 +14,20 @@ from moorings_core.client.resources import (
     CSI_STORAGE_CAPACITIES,
     NAMESPACES,
     PERSISTENT_VOLUME_CLAIMS,
+    PERSISTENT_VOLUMES,
     STORAGE_CLASSES,
     VOLUME_MOVES,
 )
 from moorings_core.component_helpers.csi_names import CAPACITY_DRIVER, CAPACITY_MANAGER
 from moorings_core.component_helpers.storage_class import MADE_WITH, is_default
+from moorings_core.component_helpers.volume_moves import RETURNED
 from moorings_core.config.storage_choice import kept_drivers
 from moorings_core.ports.cluster import StorageConfig
+from moorings_core.ports.objects import name_of
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.requests import SwapRefused, run_swap
 from moorings_core.swaps.storage import trial
+from moorings_core.swaps.storage.class_moves import ClassMoves
 from moorings_core.swaps.storage.class_objects import as_manifest
 from moorings_core.swaps.storage.cluster_view import read_view
 from moorings_core.swaps.storage.drift import differences, made_with
@@ -180,6 +184,20 @@ async def test_a_claim_whose_namespace_is_deleted_after_the_trial_is_left_out(wo
     monkeypatch.setattr(trial, "try_class", lambda run, plan: world.client.delete(NAMESPACES, "other"))
     assert (await swap(world, "slow", backend="hostpath"))["phase"] == "Completed"
     assert (await world.client.list(VOLUME_MOVES)).items == []
+
+
+async def test_a_swap_is_not_completed_if_a_claim_has_returned_to_its_old_volume(world, monkeypatch):
+    await world.scene.bound("data", driver=IMAGE)
+
+    async def move_and_return(moves, left_behind, options):
+        for bound in await left_behind():
+            await world.client.patch(PERSISTENT_VOLUMES, name_of(bound.volume), "", {"metadata": {"annotations": {RETURNED: "true"}}})
+        return []
+
+    monkeypatch.setattr(trial, "try_class", lambda run, plan: run.remember(moves=1))
+    monkeypatch.setattr(ClassMoves, "complete", move_and_return)
+    with pytest.raises(SwapRefused, match="on their old volumes again: default/data"):
+        await swap(world, "slow", backend="hostpath")
 
 
 class Killed(BaseException):
