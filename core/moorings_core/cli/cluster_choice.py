@@ -70,7 +70,7 @@ class ChosenCluster:
             return _target_of(self.user_kubeconfig(), self.context)
         if self.environment_lab is not None:
             return Target(self.environment_lab)
-        if self.environment_kubeconfig is not None and _chooses(self.environment_kubeconfig):
+        if self.environment_kubeconfig is not None and (self.default is Default.USER_KUBECONFIG or _chooses(self.environment_kubeconfig)):
             return _target_of(self.environment_kubeconfig)
         return None
 
@@ -115,10 +115,16 @@ class ChosenCluster:
         from moorings_core.operations.admin_client import require_kubeconfig
         from moorings_core.terminal.plan_review import announce
 
+        if self.environment_kubeconfig and not self.named_target:
+            self.warn_of_ignored_variable("is missing or has no current context")
         kubeconfig = self.kubeconfig()
         require_kubeconfig(kubeconfig)
         lab = self.lab_name()
         return announce(f"lab {lab}" if lab else "cluster", load(kubeconfig).server, dry_run=dry_run, output=output)
+
+    def warn_of_ignored_variable(self, reason: str) -> None:
+        """This is no error, because released commands work whatever KUBECONFIG says."""
+        click.echo(f"warning: KUBECONFIG is ignored, because {self.environment_kubeconfig} {reason}", err=True)
 
     def run(self, work: Callable[[HttpClient], Awaitable[T]]) -> T:
         """Return what `work` returns, given a client of the cluster."""

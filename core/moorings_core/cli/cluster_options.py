@@ -81,6 +81,8 @@ def with_lab_options(verb: Verb) -> Verb:
         target = cluster.named_target
         if target and not target.is_lab and cluster.has_flags:
             raise click.UsageError("this command needs a lab, and the kubeconfig's context leads to none: `moorings list` shows the labs")
+        if target and not target.is_lab:
+            cluster.warn_of_ignored_variable("does not lead to a lab")
         return verb(*words, name=target.lab if target else None, **options)
 
     return with_cluster_options(called)
@@ -115,10 +117,10 @@ def _take_flag(options: dict[str, Any], name: str, variable: str) -> Any:
 
 
 def one_of(word: str | None, option: str | None) -> str | None:
-    """Return the lab that a word or --name names; a word goes before the environment. Raises UsageError where they differ."""
+    """Return the lab that a word or a flag names; a word goes before the environment. Raises UsageError where they differ."""
     if word is None:
         return option
-    given = click.get_current_context().get_parameter_source("name") is ParameterSource.COMMANDLINE
-    if given and option != word:
+    sources = map(click.get_current_context().get_parameter_source, ("name", "kubeconfig_file", "context_name"))
+    if ParameterSource.COMMANDLINE in sources and option not in (None, word):
         raise click.UsageError(f"two labs are named, {word!r} and {option!r}: leave one out")
     return word

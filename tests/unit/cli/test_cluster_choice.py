@@ -8,7 +8,7 @@ import click
 import pytest
 from click.testing import CliRunner
 
-from moorings_core.cli.cluster_options import with_cluster
+from moorings_core.cli.cluster_options import Default, choosing_cluster, with_cluster, with_lab_options
 from moorings_core.cli.file_target import target_of_file
 from moorings_core.client.kubeconfig import KubeconfigError, load
 from moorings_labs.cli import lab_argument
@@ -107,3 +107,15 @@ def test_a_lab_file_stays_off_hosts_and_a_rehearsal_off_real_machines():
 def test_the_environment_puts_no_file_on_a_cluster_of_another_name(kubeconfig, lab):
     with pytest.raises(click.UsageError, match="describes the cluster bank"):
         chosen_for("metadata: {name: bank}", "", kubeconfig, lab)
+
+
+def test_a_missing_kubeconfig_is_never_passed_over_in_silence():
+    verb = click.command()(with_cluster(lambda cluster: cluster.announce()))
+    assert "KUBECONFIG is ignored, because missing" in CliRunner().invoke(verb, env={"KUBECONFIG": "missing"}).stderr
+    assert run(choosing_cluster(Default.USER_KUBECONFIG)(lambda cluster: cluster.kubeconfig()), "", "missing") == Path("missing")
+
+
+@pytest.mark.parametrize("flags", ["--name shop", "--context shop", "--kubeconfig to-shop"])
+def test_a_node_of_another_lab_than_the_flags_choose_is_refused(flags):
+    with pytest.raises(click.UsageError, match="two labs are named"):
+        run(with_lab_options(lambda name: lab_argument.node_of("moorings/node-1", name)), flags, "to-hosts")
