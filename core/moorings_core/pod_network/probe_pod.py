@@ -1,12 +1,13 @@
-"""A network namespace that is wired like a pod, and exchanges UDP echoes with those of other nodes.
+"""A network namespace that is wired like a pod, and exchanges UDP echoes and TCP handshakes with those of other nodes.
 
 Its packets are forwarded like a pod's. Agents up to 0.3.0 send and answer only ICMP echo, which the kernel answers here.
 Only descriptors keep the namespace alive, so a killed agent leaves nothing of it behind.
-Source: RFC 792 and RFC 4443 (echo); raw(7); ip(7), IP_MTU_DISCOVER.
+Source: RFC 792 and RFC 4443 (echo); raw(7); ip(7), IP_MTU_DISCOVER; connect(2), EINPROGRESS.
 """
 
 from __future__ import annotations
 
+import errno
 import os
 import selectors
 import socket
@@ -37,6 +38,8 @@ QUESTION = b"?"
 ANSWER = b"!"
 """The first byte of a datagram. They differ so that two probe pods can't keep answering each other"""
 TOKEN_BYTES = 16
+RESET_ON_CLOSE = (socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+"""A connection that lingers would keep the namespace alive"""
 
 
 class _Family(NamedTuple):
@@ -57,11 +60,15 @@ FAMILIES = {
 
 
 class Ping(NamedTuple):
-    """size: of the IP packet, which may not be fragmented. allows_icmp: whether an ICMP echo may stand in for the UDP one."""
+    """size: of the IP packet, which may not be fragmented. allows_icmp: whether an ICMP echo may stand in for the UDP one.
+
+    is_tcp: a handshake instead of an echo.
+    """
 
     address: str
     size: int
     allows_icmp: bool = True
+    is_tcp: bool = False
 
 
 def probe_addresses(node: Peer) -> tuple[str, ...]:
@@ -102,6 +109,11 @@ class ProbePod:
                 self._replies(version)  # other nodes' requests may have filled the buffer
             for token, ping in waiting.items():
                 version = ip_address(ping.address).version
+                if ping.is_tcp:
+                    caller = stack.enter_context(self.tcp_socket(version))
+                    if caller.connect_ex((ping.address, ECHO_PORT)) in (0, errno.EINPROGRESS):
+                        selector.register(caller, selectors.EVENT_WRITE, partial(_handshake, selector, caller, token))
+                    continue
                 with suppress(OSError):  # counts as unanswered
                     senders[version].sendto(_question(FAMILIES[version], ping.size, token), (ping.address, ECHO_PORT))
                     if ping.allows_icmp:
@@ -111,6 +123,10 @@ class ProbePod:
                 for token in (token for key, _ in selector.select(remaining) for token in key.data()):
                     waiting.pop(token, None)
         return set(pings) - set(waiting.values())
+
+    def tcp_socket(self, version: int) -> socket.socket:
+        """Return a new socket of the pod that does not block."""
+        return namespaces.call_in(self._netns, partial(_tcp_socket, FAMILIES[version]))
 
     def _sender(self, family: _Family) -> socket.socket:
         """Return a socket with a new port, so that its packets meet no conntrack entry."""
@@ -150,16 +166,23 @@ class ProbePod:
 
     def _listen(self, family: _Family) -> None:
         """An answer may be fragmented, like ICMP's: each node tests the size in its own direction."""
-        listener = self._descriptors.enter_context(_udp_socket(family, PMTUDISC_DONT))
-        if family.domain == socket.AF_INET6:
-            listener.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 1)
-        listener.bind(("", ECHO_PORT))
-        self.listeners.append(listener)
+        for listener in (_udp_socket(family, PMTUDISC_DONT), _tcp_socket(family)):
+            self._descriptors.enter_context(listener)
+            if family.domain == socket.AF_INET6:
+                listener.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 1)
+            listener.bind(("", ECHO_PORT))
+            if listener.type == socket.SOCK_STREAM:
+                listener.listen()
+            self.listeners.append(listener)
 
 
 def echo(listener: socket.socket) -> None:
-    """Answer one waiting probe with a datagram of the same size. Does not block."""
+    """Answer one waiting probe with a datagram of the same size, or end its connection. Does not block."""
     with suppress(OSError):  # the sender counts it as lost
+        if listener.type == socket.SOCK_STREAM:
+            connection, _ = listener.accept()
+            connection.close()
+            return
         packet, sender = listener.recvfrom(MAX_MTU)
         if packet.startswith(QUESTION):
             listener.sendto(ANSWER + packet.removeprefix(QUESTION), sender)
@@ -169,6 +192,18 @@ def _udp_socket(family: _Family, mtu_discovery: int) -> socket.socket:
     sock = socket.socket(family.domain, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
     sock.setsockopt(*family.mtu_discover, mtu_discovery)
     return sock
+
+
+def _tcp_socket(family: _Family) -> socket.socket:
+    sock = socket.socket(family.domain, socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
+    sock.setsockopt(*RESET_ON_CLOSE)
+    return sock
+
+
+def _handshake(selector: selectors.BaseSelector, caller: socket.socket, token: bytes) -> list[bytes]:
+    """ECONNRESET means that the peer has accepted and closed already. A reset in place of the handshake is ECONNREFUSED."""
+    selector.unregister(caller)
+    return [token] if caller.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR) in (0, errno.ECONNRESET) else []
 
 
 def _question(family: _Family, size: int, token: bytes) -> bytes:

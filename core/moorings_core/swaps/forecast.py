@@ -9,6 +9,7 @@ from moorings_core.client import resources
 from moorings_core.client.cloud_view import ingress_of
 from moorings_core.client.paging import all_of
 from moorings_core.component_helpers import egress_addresses
+from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.component_helpers.node_removal import Placement
 from moorings_core.config.backend_calls import call_backend
 from moorings_core.config.parameters import capabilities, declaration, is_routed_outside
@@ -74,8 +75,11 @@ async def _of_network(client: Client, source: Choice, target: Choice) -> AsyncIt
         yield Loss(LossKind.POLICIES, "the enforcement of the policies", sorted(policies), gap.doubt)
     if Capability.EGRESS_ADDRESSES in gap.missing:
         yield await _egress_loss(client, gap.doubt)
+    nodes = await all_of(client, resources.NODES)
+    absent = [ObjectName.of("Node", node) for node in nodes if runs_port(node, "network") and not is_ready(node)]
+    yield Loss(LossKind.ROUTE, "the traffic to the pods of", absent, "a node that is not Ready follows when it returns, without probes")
     if drains_nodes("network", source, target):
-        placement = Placement(await all_of(client, resources.NODES), await all_of(client, resources.PODS), ())
+        placement = Placement(nodes, await all_of(client, resources.PODS), ())
         pods = placement.pods_on(name for name, node in placement.nodes.items() if runs_port(node, "network"))
         for loss in placement.restart_losses(pod for pod in pods if not pod["spec"].get("hostNetwork")):
             yield loss

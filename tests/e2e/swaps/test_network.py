@@ -86,8 +86,9 @@ def test_every_pair_of_backends_is_probed_and_loses_nothing(net):
         (f"{POD_SOURCES} ip length > 1499", {"backend": "routed", "settings": {"mtu": 1500}}, ".* small packets but not 1500 bytes"),
         ("udp dport 4789", {"parameters": {"port": 4789}}, "no answer"),
         (f"{POD_SOURCES} ip protocol != icmp", {"backend": "routed"}, "no answer"),
+        (f"{POD_SOURCES} ip protocol tcp", {"backend": "routed"}, "no TCP connection"),
     ],
-    ids=["sources", "ipv6", "mtu", "port", "all-but-ping"],
+    ids=["sources", "ipv6", "mtu", "port", "all-but-ping", "tcp"],
 )
 def test_a_doomed_swap_names_the_pair_and_costs_no_request(net, dropped, spec, loss):
     with net.dropping(dropped), net.lossless(), pytest.raises(SwapRefused, match=rf"node-1 -> node-2 \({loss}"):

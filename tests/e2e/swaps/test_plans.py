@@ -130,3 +130,14 @@ def test_a_harmful_setting_reaches_only_the_first_agent(own, tmp_path):
         assert "node-2: restarting" not in result.stderr
     file.write_text(yaml.safe_dump(FILE))
     assert "node-1: back after" in own.moorings("apply", f"-f{file}").stderr
+
+
+def test_a_network_swap_is_refused_if_the_only_peer_is_down(make_lab):
+    lab = make_lab(yaml.safe_dump({"storage": [], "lab": FILE["lab"] | {"profile": "fast"}}))
+    lab.moorings("node", "poweroff", "node-2")
+    lab.kubectl("wait", "node/node-2", "--for=condition=Ready=Unknown", "--timeout=60s")
+    assert "you lose: the traffic to the pods of node-2" in lab.moorings("swap", "network", "routed", "--dry-run").stdout
+    result = lab.moorings("swap", "network", "routed", "--timeout=2m", check=False, timeout=200)
+    assert result.returncode == 1
+    assert "not Ready: node-2; --skip-probes" in result.stderr
+    lab.moorings("swap", "network", "routed", "--skip-probes")

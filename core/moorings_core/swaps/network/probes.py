@@ -38,6 +38,7 @@ class Probe(NamedTuple):
     peer: str
     version: int
     is_full_size: bool
+    is_tcp: bool = False
 
 
 def partners(own: str, others: Collection[str]) -> set[str]:
@@ -131,6 +132,12 @@ class Probes:
         own, peers = await self._keeper.peers()
         names = partners(own.name, [peer.name for peer in peers if peer.live and not peer.foreign]) | {probe.peer for probe in baseline}
         pings = self._pings(own, [peer for peer in peers if peer.live and peer.name in names], mtu)
+        handshakes = {
+            probe._replace(is_tcp=True): ping._replace(is_tcp=True)
+            for probe, ping in pings.items()
+            if not probe.is_full_size and self._has_probe_pod(probe.peer)
+        }
+        pings |= {probe: ping for probe, ping in handshakes.items() if baseline.get(probe, True)}  # agents up to 0.3.0 refuse them
         return {probe: ping._replace(allows_icmp=baseline.get(probe) != BY_UDP) for probe, ping in pings.items()}
 
     def _has_probe_pod(self, name: str) -> bool:
@@ -160,12 +167,16 @@ class Probes:
         lost = await self._lost(pings)
         failed: dict[str, str] = {}
         for probe in filter(baseline.get, lost):
-            address, size, _ = pings[probe]
-            loss = f"{address} answers small packets but not {size} bytes" if probe.is_full_size else f"no answer from {address}"
-            failed.setdefault(probe.peer, loss)
+            failed.setdefault(probe.peer, _loss(probe, pings[probe]))
         excused = {probe.peer for probe in lost} - failed.keys()
         reached = {probe.peer for probe in pings if probe.is_full_size and probe not in lost} - failed.keys()
         return ProbeResult(len(reached), failed, tuple(sorted(excused)), reached=tuple(sorted(reached)), uses_udp=True)
+
+
+def _loss(probe: Probe, ping: Ping) -> str:
+    if probe.is_tcp:
+        return f"no TCP connection to {ping.address}"
+    return f"{ping.address} answers small packets but not {ping.size} bytes" if probe.is_full_size else f"no answer from {ping.address}"
 
 
 def _delete_trial_routes() -> None:

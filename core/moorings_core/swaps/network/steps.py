@@ -51,8 +51,13 @@ class NetworkSteps(Steps):
     async def prepare(self, run: SwapRun) -> None:
         """Have nodes accept the target, and try it with probes alone."""
         await self.on_nodes(run, Stage.PREPARE, {UNPROBED: Waiver.SKIP_PROBES in run.waivers})
-        if Waiver.SKIP_PROBES not in run.waivers:
-            await require_pods(run, unconfirmed_nodes(await self._probe(run, Stage.PREPARE)))
+        if Waiver.SKIP_PROBES in run.waivers:
+            return
+        results = await self._probe(run, Stage.PREPARE)
+        absent = [key.name for key, node in run.nodes.items.items() if key.name not in results and view_of(node).sends]
+        if absent and len(results) < 2:
+            raise SwapFailed(f"no path between nodes can be probed while these are not Ready: {some(absent)}; {SKIP_ADVICE}")
+        await require_pods(run, unconfirmed_nodes(results))
 
     async def verify(self, run: SwapRun) -> None:
         """Probe by the routes that pods use now. Real pods stand in where agents can't probe."""
