@@ -82,6 +82,16 @@ def test_the_proxy_and_its_parameters_swap_without_a_restart(cluster):
     assert agents(cluster) == before
 
 
+def test_a_proxy_that_serves_the_node_but_not_its_pods_is_rolled_back(cluster):
+    cluster.moorings("swap", "proxy", "ebpf", "-p", "podSockets=true")
+    cluster.node("node-2", "nft", "table inet site { chain passing { type filter hook forward priority 0; ct status dnat drop; }; }")
+    try:
+        assert "node-2: pods do not reach the probe Service" in refusal(cluster, "proxy", "nftables")
+    finally:
+        cluster.node("node-2", "nft", "delete table inet site")
+        cluster.moorings("swap", "proxy", "nftables", "-p", "podSockets-")
+
+
 def test_external_is_not_accepted_while_nothing_else_serves(cluster):
     with lossless_traffic(cluster):
         assert "start kube-proxy" in refusal(cluster, "proxy", "external")

@@ -28,6 +28,7 @@ from moorings_core.swaps.follower import Assignment, SwapFollower
 from moorings_core.swaps.node_loop import cancel_tasks, follow_assignments, is_ending
 from moorings_core.swaps.probing import has_route
 
+from .pod_path import PodPath
 from .probe import probe_addresses
 
 log = get_logger(__name__)
@@ -62,6 +63,7 @@ class ProxySwap:
         self._on_start = on_start
         self._context = context
         self._make = make
+        self._pod_path = PodPath(context)
         self._markers = context.root / "proxies"
         self._running: dict[str, _Proxy] = {}
         self._leaving: dict[str, _Proxy] = {}
@@ -111,10 +113,14 @@ class ProxySwap:
             raise ProxyError(error)
         if directive and directive.stage is Stage.CHECK:
             await call_backend(needed.backend, partial(backends.check, "proxy", needed.backend, needed.parameters))
+            await self._pod_path.take_baseline()
             ranges = map(ip_network, self._context.config.services.cidrs)
             return {"unrouted": not any(has_route(str(cidr[1])) for cidr in ranges)}
         if directive and directive.stage is Stage.VERIFY:
-            return {"probed": await probe_addresses(directive.detail["addresses"], needed.backend in EXTERNAL_NAMES)}
+            probed = await probe_addresses(directive.detail["addresses"], needed.backend in EXTERNAL_NAMES)
+            if needed.backend not in EXTERNAL_NAMES:  # another proxy may serve only the pods that it knows
+                await self._pod_path.verify(probed)
+            return {"probed": probed}
         return {}
 
     async def _serve(self, choice: Choice, is_needed: bool) -> str:
