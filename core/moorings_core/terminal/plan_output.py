@@ -10,7 +10,7 @@ from .output import printable
 from .plans import Method, Plan, PlanStep
 
 LINE_WIDTH = 120
-COLUMN_WIDTH = 36
+COLUMN_WIDTH = 48
 """A longer cell does not widen its column"""
 
 
