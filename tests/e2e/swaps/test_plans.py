@@ -134,10 +134,11 @@ def test_a_harmful_setting_reaches_only_the_first_agent(own, tmp_path):
 
 def test_a_network_swap_is_refused_if_the_only_peer_is_down(make_lab):
     lab = make_lab(yaml.safe_dump({"storage": [], "lab": FILE["lab"] | {"profile": "fast"}}))
+    deploy(lab, {}, nodeName="node-2", tolerations=[{"operator": "Exists"}])
     lab.moorings("node", "poweroff", "node-2")
     lab.kubectl("wait", "node/node-2", "--for=condition=Ready=Unknown", "--timeout=60s")
     assert "you lose: the traffic to the pods of node-2" in lab.moorings("swap", "network", "routed", "--dry-run").stdout
     result = lab.moorings("swap", "network", "routed", "--timeout=2m", check=False, timeout=200)
     assert result.returncode == 1
-    assert "not Ready: node-2; --skip-probes" in result.stderr
+    assert "not Ready: node-2" in result.stderr and "--skip-probes" in result.stderr
     lab.moorings("swap", "network", "routed", "--skip-probes")

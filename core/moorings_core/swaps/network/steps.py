@@ -6,16 +6,18 @@ import asyncio
 import secrets
 import time
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
+from moorings_core.client.paging import all_of
+from moorings_core.client.resources import PODS
 from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.pod_network.announcements import view_of
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.network import ERROR
-from moorings_core.ports.objects import Object, annotation_of, condition_of
+from moorings_core.ports.objects import Object, annotation_of, condition_of, is_deleting
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.directives import MAX_ERROR, Report, Stage, follows_directives, has_agent, runs_port
 from moorings_core.swaps.node_barrier import some
@@ -54,9 +56,9 @@ class NetworkSteps(Steps):
         if Waiver.SKIP_PROBES in run.waivers:
             return
         results = await self._probe(run, Stage.PREPARE)
-        absent = [key.name for key, node in run.nodes.items.items() if key.name not in results and view_of(node).sends]
-        if absent and len(results) < 2:
-            raise SwapFailed(f"no path between nodes can be probed while these are not Ready: {some(absent)}; {SKIP_ADVICE}")
+        if len(results) < 2 and (absent := await _absent_nodes_with_pods(run, results)):
+            advice = f"Wait for them, or run `moorings swap network` with {Waiver.SKIP_PROBES.flag}"
+            raise SwapFailed(f"no path between nodes can be probed, and these have pods but are not Ready: {some(absent)}. {advice}")
         await require_pods(run, unconfirmed_nodes(results))
 
     async def verify(self, run: SwapRun) -> None:
@@ -131,6 +133,14 @@ class NetworkSteps(Steps):
             if lasting and time.monotonic() - started >= min(run.timeout / 2, max(result.settling for result in results.values())):
                 advice = f"{ADVICE}; {SKIP_ADVICE}" if isolated else ADVICE
                 raise SwapFailed(f"pod traffic does not pass over {run.target.backend}: {some(lasting)}. {advice}")
+
+
+async def _absent_nodes_with_pods(run: SwapRun, present: Collection[str]) -> list[str]:
+    """Their pods may still serve, and a network that no probe has crossed could cut them off for good."""
+    absent = {key.name for key, node in run.nodes.items.items() if key.name not in present and view_of(node).sends}
+    pods = await all_of(run.client, PODS) if absent else ()
+    wired = (pod for pod in pods if pod["status"]["phase"] == "Running" and not pod["spec"].get("hostNetwork") and not is_deleting(pod))
+    return sorted(absent & {pod["spec"].get("nodeName") for pod in wired})
 
 
 def _may_return(node: Object) -> bool:
