@@ -1,5 +1,7 @@
 """What a storage swap is said to lose or refuse, on a real API with the built-in backends' declarations."""
 
+from unittest.mock import AsyncMock
+
 import pytest
 from tests.unit.volumes.move_scenes import Scene
 
@@ -9,6 +11,7 @@ from moorings_core.client import resources
 from moorings_core.ports.losses import Waiver
 from moorings_core.swaps.backend_swap import SwapFailed, section_of, target_of
 from moorings_core.swaps.requests import SwapRefused, run_swap
+from moorings_core.swaps.storage import checks
 from moorings_core.swaps.storage.forecast import forecast
 from moorings_core.swaps.storage.leftovers import drop_unused_drivers
 from moorings_core.swaps.storage.steps import StorageSteps
@@ -125,7 +128,8 @@ async def test_a_missing_secret_in_any_namespace_is_refused(world):
     assert "missing: other/key; create it: kubectl create secret generic key -n other" in refusal
 
 
-async def test_missing_credentials_of_a_new_driver_are_a_warning_until_the_real_swap(world):
+async def test_missing_credentials_of_a_new_driver_are_a_warning_until_the_real_swap(world, monkeypatch):
+    monkeypatch.setattr(checks, "check_controller", AsyncMock())  # it needs Ceph's programs
     await world.scene.bound("data")
     fields = {"name": "slow", "backend": "ceph", "parameters": {"monitors": ["127.0.0.1"], "pool": "rbd"}}
     result = await foreseen(world, **fields)

@@ -19,6 +19,7 @@ from moorings_core.controllers import timestamps
 from moorings_core.controllers.volumes.moves.preflight import Refused
 from moorings_core.controllers.volumes.moves.state import own_name
 from moorings_core.operations.volumes import verbs
+from moorings_core.ports.objects import annotation_of
 from moorings_testing import claim, node, pod, volume
 
 from .move_scenes import DATA, HOSTNAME, Scene, on_node
@@ -129,11 +130,11 @@ async def test_a_failed_return_blocks_discarding_only_if_it_may_have_written(sce
     await scene.annotate("old", {marks.INCOMPLETE: earlier or None})
     await scene.move(data, {"volumeName": "old"})
     assert (await scene.reconcile())["phase"] == "Provisioning"
-    assert marks.annotation(await scene.volume("old"), marks.INCOMPLETE)
+    assert annotation_of(await scene.volume("old"), marks.INCOMPLETE)
     await scene.client.patch(VOLUME_MOVES, "move", "default", {"status": {"phase": "Failed", **status}}, subresource="status")
     await scene.reconcile()
     old = await scene.volume("old")
-    assert (marks.is_former(old), not marks.annotation(old, marks.INCOMPLETE)) == (True, is_intact)
+    assert (marks.is_former(old), not annotation_of(old, marks.INCOMPLETE)) == (True, is_intact)
 
 
 async def test_the_target_of_a_return_neither_expires_nor_is_used_once_forgotten(scene):
