@@ -72,7 +72,8 @@ async def swap_with_kill(lab, client, words, round_, node, kubeconfig):
     program = ("server", "server") if round_.victim == "server" else (node, "agent")
     pid = await asyncio.to_thread(process_of, find_lab(lab.name), *program)
     events = client.watch(BACKEND_SWAPS, since=(await client.list(BACKEND_SWAPS, limit=1)).version)
-    command = (sys.executable, "-m", "moorings_core.cli", "swap", round_.port, *words, "--kubeconfig", kubeconfig)
+    options = ("--kubeconfig", kubeconfig, "--timeout=180")  # a swap may wait for two restarts: of its victim, and of the last round's
+    command = (sys.executable, "-m", "moorings_core.cli", "swap", round_.port, *words, *options)
     process = await asyncio.create_subprocess_exec(*command, stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.STDOUT)
     output = asyncio.create_task(process.communicate())
     statuses = []
