@@ -67,7 +67,7 @@ class Site:
         if isinstance(result.exception, Exception):
             raise result.exception
         assert result.exit_code == code, result.output
-        return result.output
+        return result.stdout if "json" in words else result.output
 
     def kill_after(self, operation, verb, *words):
         self.gate.faults.append(Fault("crash_after", operation))
