@@ -35,7 +35,8 @@ class Wireguard:
     name = NAME
     encrypts = True
     own_annotations = (WIREGUARD_KEY, WIREGUARD_ROTATION, WIREGUARD_ENDPOINT)
-    settling_seconds = 0.0
+    settling_seconds = 12.0
+    """Only a node behind a NAT can start its session, and it repeats a lost handshake after 5 s (WireGuard whitepaper, section 6.1)"""
 
     def __init__(self, context: NodeContext, parameters: Mapping[str, Any]) -> None:
         self._context = context
