@@ -102,9 +102,9 @@ spec:
     - {name: From, jsonPath: .status.source.backend, type: string}
     - {name: To, jsonPath: .status.target.backend, type: string}
     - {name: Phase, jsonPath: .status.phase, type: string}
-    - {name: Dry-Run, jsonPath: .spec.dryRun, type: boolean}
     - {name: Nodes, jsonPath: .status.nodes, type: string}
     - {name: Age, jsonPath: .metadata.creationTimestamp, type: date}
+    - {name: Dry-Run, jsonPath: .spec.dryRun, type: boolean}
     - {name: Waiting, jsonPath: .status.waitingFor, type: string, priority: 1}
     - {name: Message, jsonPath: .status.message, type: string, priority: 1}
     subresources:

@@ -27,7 +27,7 @@ def test_a_swap_takes_the_documented_rights(own_server, tmp_path):
     own_server.kubectl("wait", "-f", swap, "--for=jsonpath={.status.phase}=Refused", config=ann)  # this server has no nodes
     assert "unchanged" in own_server.kubectl("apply", "-f", swap, config=ann).stdout
     header, row = own_server.kubectl("get", "backendswaps", config=ann).stdout.splitlines()
-    assert header.split() == ["NAME", "PORT", "FROM", "TO", "PHASE", "NODES", "AGE"]
+    assert header.split() == ["NAME", "PORT", "FROM", "TO", "PHASE", "NODES", "AGE", "DRY-RUN"]
     assert row.split()[1:5] == ["network", "vxlan", "routed", "Refused"]
 
     grant(role | {"rules": [{"apiGroups": ["moorings.dev", "apiextensions.k8s.io"], "resources": ["*"], "verbs": ["*"]}]})

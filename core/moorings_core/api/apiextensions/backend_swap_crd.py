@@ -23,9 +23,9 @@ def objects() -> Iterator[tuple[Resource, Object]]:
         column("From", ".status.source.backend"),
         column("To", ".status.target.backend"),
         column("Phase", ".status.phase"),
-        column("Dry-Run", ".spec.dryRun", "boolean"),
         column("Nodes", ".status.nodes"),
         column("Age", ".metadata.creationTimestamp", "date"),
+        column("Dry-Run", ".spec.dryRun", "boolean"),  # after the age, because scripts read the others by position
         column("Waiting", ".status.waitingFor") | {"priority": 1},
         column("Message", ".status.message") | {"priority": 1},
     ]
