@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ipaddress
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from datetime import date
@@ -101,7 +100,7 @@ async def create_missing(client: Client, wanted: list[tuple[Resource, Object]]) 
 
 
 def _kubernetes_service(config: ClusterConfig, address: str, port: int) -> list[tuple[Resource, Object]]:
-    first = str(ipaddress.ip_network(config.services.cidrs[0])[1])
+    first = config.services.api_address
     ports = [{"name": "https", "port": 443, "protocol": "TCP", "targetPort": port}]
     labels = {"component": "apiserver", "provider": "kubernetes"}
     service = _object("v1", "Service", "kubernetes", "default", labels)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from ipaddress import ip_network
 from typing import Any
 
 from .links import LinkProperties
@@ -166,6 +167,11 @@ class ServicesConfig:
     node_ports: tuple[int, int] = (30000, 32767)
     dns: DnsConfig = field(default_factory=DnsConfig)
     parameters: Mapping[str, Any] = field(default_factory=dict)
+
+    @property
+    def api_address(self) -> str:
+        """The ClusterIP of the Service `kubernetes`."""
+        return str(ip_network(self.cidrs[0])[1])
 
 
 @dataclass(frozen=True, slots=True)

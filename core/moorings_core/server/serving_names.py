@@ -24,7 +24,7 @@ SERVICE_NAMES = ("kubernetes", "kubernetes.default", "kubernetes.default.svc", "
 
 def wanted_names(config: ClusterConfig, advertise: str, extra: Sequence[str] = ()) -> list[str]:
     """Return what the certificate of a server must be valid for. Pure."""
-    service = str(ipaddress.ip_network(config.services.cidrs[0])[1])
+    service = config.services.api_address
     with suppress(ValueError):
         advertise = str(ipaddress.ip_address(advertise))
     return list(dict.fromkeys([advertise, "127.0.0.1", "localhost", service, *SERVICE_NAMES, *config.server.certificate_names, *extra]))

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Sequence
 from contextlib import ExitStack, closing, suppress
 from functools import partial
-from ipaddress import ip_address, ip_network
+from ipaddress import ip_address
 
 from moorings_core.client.resources import NODES
 from moorings_core.kernel.rtnetlink import RtnetlinkError
@@ -28,6 +28,7 @@ class PodPath:
 
     def __init__(self, context: NodeContext) -> None:
         self._context = context
+        self._api_address = context.config.services.api_address
         self._sources: tuple[str, ...] = ()
         """The probe pod's addresses, if the baseline has passed"""
 
@@ -50,10 +51,6 @@ class PodPath:
             is_comparable = ip_address(address).version == ip_address(self._api_address).version
             if is_comparable and (failure := await _failure(self._sources, address, PROBE_SECONDS)):
                 raise ProxyError(f"pods do not reach the probe Service at {address}: {failure}. Check the node's forwarding rules")
-
-    @property
-    def _api_address(self) -> str:
-        return str(ip_network(self._context.config.services.cidrs[0])[1])
 
 
 async def _failure(sources: Sequence[str], address: str, seconds: float) -> str:
