@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Collection
-from typing import TypeVar
+from collections.abc import Awaitable, Callable, Collection, Mapping
+from contextlib import suppress
+from functools import partial
+from typing import Any, TypeVar
 
-from moorings_core.config.backends import BrokenBackend
+from moorings_core.config.backends import BrokenBackend, load
 from moorings_core.log import get_logger
 from moorings_core.threads import in_thread
 
@@ -17,6 +19,8 @@ UNWIND_SECONDS = 5.0
 """For a single cancelled call"""
 CALL_SECONDS = 120.0
 """An SDK may take long to import on a busy machine"""
+FACTORY_SECONDS = 45.0
+"""Less than a swap's default timeout, so that the swap can name the cause"""
 T = TypeVar("T")
 
 
@@ -51,6 +55,25 @@ async def await_backend(backend: str, call: Awaitable[T], seconds: float | None 
 async def call_backend(backend: str, call: Callable[[], T], seconds: float | None = None) -> T:
     """Like `await_backend`, for a call that blocks."""
     return await await_backend(backend, in_thread(call), seconds)
+
+
+async def rehearse(backend: str, factory: Callable[[], object]) -> None:
+    """Raise BackendTimeout if a factory blocks: its real call would stop the event loop, where nothing can limit it.
+
+    Factories touch nothing, but may use the running loop. So the thread's result is dropped, and errors are left to the real call.
+    """
+
+    def attempt() -> None:
+        with suppress(Exception):
+            factory()
+
+    await call_backend(backend, attempt, FACTORY_SECONDS)
+
+
+async def rehearse_create(port: str, backend: str, context: object, parameters: Mapping[str, Any]) -> None:
+    """Like `rehearse`, for a backend's `create`. Also raises as `load`."""
+    loaded = await call_backend(backend, partial(load, port, backend))
+    await rehearse(backend, partial(loaded.create, context, parameters))
 
 
 async def await_end(cancelled: Collection[asyncio.Task[T]], seconds: float) -> None:

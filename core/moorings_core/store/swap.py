@@ -13,6 +13,7 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 from contextlib import aclosing, asynccontextmanager
 from typing import TypeVar
 
+from moorings_core.config.backend_calls import STOP_SECONDS, BackendTimeout, await_backend
 from moorings_core.log import get_logger
 from moorings_core.ports.store import (
     Batches,
@@ -174,7 +175,7 @@ class SwappableStore:
         try:
             await self._copy_and_switch(target, chosen)
         except BaseException:
-            await target.close()
+            await close_unused(target)
             raise
         finally:
             self._open.set()
@@ -208,7 +209,7 @@ class SwappableStore:
             self.became_shared.set()
         self._open.set()
         await self._drain(max(newest, tail.newest, self.acknowledged))
-        await old.close()
+        await close_unused(old)
 
     async def _catch_up(self, tail: ChangeFollower) -> None:
         """Copy what was written during the copy, as long as each round leaves less to do than the one before."""
@@ -300,3 +301,11 @@ async def _following(store: Store, target: Store, after: int) -> AsyncGenerator[
         finally:
             reading.cancel()
             await asyncio.gather(reading, return_exceptions=True)
+
+
+async def close_unused(store: Store) -> None:
+    """Close a store that the server does not use. If that hangs, the swap goes on without it."""
+    try:
+        await await_backend(type(store).__name__, store.close(), STOP_SECONDS)
+    except BackendTimeout as error:
+        log.warning("closing a store failed", error=str(error))

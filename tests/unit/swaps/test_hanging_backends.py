@@ -3,22 +3,34 @@
 import asyncio
 import threading
 from contextlib import asynccontextmanager
-from types import SimpleNamespace
+from types import ModuleType, SimpleNamespace
 
 import pytest
 
 from moorings_core.client.resources import BACKEND_SWAPS, NODES
-from moorings_core.config import backends
+from moorings_core.config import backend_calls, backends
 from moorings_core.pod_network import transport_calls
+from moorings_core.ports.cluster import DnsConfig
 from moorings_core.ports.network import ERROR
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import annotation_of, name_of
+from moorings_core.store import swap as store_swap
+from moorings_core.store.active_store import ActiveStore
+from moorings_core.store.memory import MemoryStore
 from moorings_core.swaps import phases
+from moorings_core.swaps.backend_swap import SwapFailed
+from moorings_core.swaps.choice import Choice
+from moorings_core.swaps.cloud.node import NodeClouds
+from moorings_core.swaps.dns import node as dns_node
+from moorings_core.swaps.gateway.node import GatewaySwap
 from moorings_core.swaps.network import probes
 from moorings_core.swaps.network.node import NetworkSwap
 from moorings_core.swaps.network.steps import NetworkSteps
 from moorings_core.swaps.requests import SwapRefused, create_swap, run_swap
 from moorings_core.swaps.services import node as proxy_node
+from moorings_core.swaps.storage.node import StorageDrivers
+from moorings_core.swaps.storage.steps import StorageSteps
+from moorings_core.swaps.store import steps as store_steps
 from moorings_testing import until
 
 from .world import swap_world
@@ -73,8 +85,8 @@ def fault(monkeypatch):
 
 
 @asynccontextmanager
-async def one_node(component, directory):
-    async with swap_world(nodes=()) as world:
+async def one_node(component, directory, text=""):
+    async with swap_world(text, nodes=()) as world:
         world.steps["network"] = NetworkSteps()
         await world.add_node("n1")
         context = NodeContext("n1", ("192.0.2.1",), world.client, await world.config(), directory, directory)
@@ -147,3 +159,105 @@ async def test_a_proxy_that_never_serves_is_rolled_back(tmp_path, monkeypatch):
         await until(lambda: "ipvs" in started, "the proxy has started")
         await world.client.delete(BACKEND_SWAPS, name_of(swap))
         await asyncio.wait_for(run_swap(world.client, spec | {"dryRun": True}), 30)
+
+
+class Proxy:
+    """Serves at once. It never withdraws, and its clean-up waits for `released`."""
+
+    def __init__(self, released):
+        self.serving = asyncio.Event()
+        self.withdrawn = asyncio.Event()
+        self._released = released
+
+    async def run(self):
+        self.serving.set()
+        try:
+            await asyncio.Event().wait()
+        finally:
+            await self._released.wait()
+
+    def leave(self):
+        pass
+
+
+async def test_a_proxy_whose_removal_hangs_is_not_started_again(tmp_path, monkeypatch):
+    released = asyncio.Event()
+    monkeypatch.setattr(proxy_node, "STOP_SECONDS", 0.01)
+    (tmp_path / "proxies").mkdir()
+    (tmp_path / "proxies/ipvs").touch()
+    async with one_node(lambda context: proxy_node.ProxySwap(context, lambda _: Proxy(released)), tmp_path) as world:
+        with pytest.raises(SwapRefused, match="n1: ipvs: its removal hangs"):
+            await run_swap(world.client, {"port": "services", "backend": "ipvs"})
+        released.set()
+
+
+WITHOUT_BACKENDS = "{storage: [], cloud: {backend: none}, services: {backend: external, dns: {backend: external}}}"
+NODE_SIDES = {
+    "services": proxy_node.ProxySwap,
+    "dns": lambda context: dns_node.DnsSwap(context, context.root / "resolv.conf"),
+    "gateway": GatewaySwap,
+    "cloud": NodeClouds,
+    "storage": lambda context: StorageDrivers(context, SimpleNamespace(on_registered=[], drivers={})),
+}
+OWN_DNS = {"port": "dns", "backend": DnsConfig().backend}
+
+
+def replace_create(monkeypatch, spec, create):
+    port = "proxy" if spec["port"] == "services" else spec["port"]
+    backend = backends.load(port, spec["backend"])
+    monkeypatch.setattr(backend if isinstance(backend, ModuleType) else type(backend), "create", create)
+    monkeypatch.setattr(backends, "check", lambda *_: None)
+
+
+@pytest.mark.parametrize(
+    "spec",
+    [
+        {"port": "services", "backend": "nftables"},
+        OWN_DNS,
+        {"port": "gateway", "backend": "haproxy"},
+        {"port": "cloud", "backend": "metal", "parameters": {"pools": ["192.0.2.128/28"]}},
+        {"port": "storage", "name": "new", "backend": "hostpath"},
+    ],
+    ids=lambda spec: spec["port"],
+)
+async def test_a_backend_whose_create_blocks_is_refused(fault, tmp_path, monkeypatch, spec):
+    def create(*_):
+        assert threading.current_thread() is not threading.main_thread(), "this would stop the event loop"
+        fault.released.wait()
+
+    replace_create(monkeypatch, spec, create)
+    monkeypatch.setattr(backend_calls, "FACTORY_SECONDS", 0.05)
+    async with one_node(NODE_SIDES[spec["port"]], tmp_path, WITHOUT_BACKENDS) as world:
+        world.steps["storage"] = StorageSteps()
+        with pytest.raises(SwapRefused, match=f"n1: the backend '{spec['backend']}' has not answered"):
+            await run_swap(world.client, spec | {"dryRun": True})
+
+
+async def test_a_dns_server_may_use_the_loop_in_create_but_has_to_publish_its_endpoint(tmp_path, monkeypatch):
+    replace_create(monkeypatch, OWN_DNS, lambda *_: SimpleNamespace(loop=asyncio.get_running_loop(), run=asyncio.Event().wait))
+    monkeypatch.setattr(dns_node, "PUBLISH_SECONDS", 0.01)
+    monkeypatch.setattr(dns_node, "LINGER_SECONDS", 0.01)
+    async with one_node(NODE_SIDES["dns"], tmp_path, WITHOUT_BACKENDS) as world:
+        with pytest.raises(SwapRefused, match=r"has not published its endpoint.*rolled back"):
+            await run_swap(world.client, OWN_DNS)
+
+
+class StuckStore(MemoryStore):
+    async def continue_from(self, revision):
+        await asyncio.Event().wait()
+
+    async def close(self):
+        await asyncio.Event().wait()
+
+
+async def test_a_store_that_neither_takes_the_copy_nor_closes_is_given_up(tmp_path, monkeypatch):
+    async def open_store(*_):
+        return StuckStore()
+
+    monkeypatch.setattr(store_swap, "STOP_SECONDS", 0.01)
+    store = store_swap.SwappableStore(MemoryStore())
+    steps = store_steps.StoreSteps(store, tmp_path, ActiveStore("memory"), open_store, "server")
+    with pytest.raises(SwapFailed, match="has not taken the copy in time"):
+        await asyncio.wait_for(steps._copy(Choice("vendor"), 1), 30)
+    assert steps.in_use({}).backend == "memory"
+    assert not list(tmp_path.iterdir())

@@ -9,7 +9,7 @@ from dataclasses import replace
 from functools import partial
 
 from moorings_core.client.cloud_view import CloudView
-from moorings_core.config.backend_calls import call_backend, run_component
+from moorings_core.config.backend_calls import call_backend, rehearse_create, run_component
 from moorings_core.config.backends import create, load
 from moorings_core.ports.backend import Component
 from moorings_core.ports.cluster import CloudConfig
@@ -23,6 +23,12 @@ from moorings_core.swaps.follower import Assignment
 async def component_of(context: NodeContext | ServerContext, cloud: CloudConfig, *, leaving: bool = False) -> Component | None:
     """Return a new component, which touches nothing before it runs. Raises what the backend raises."""
     return await _component_with(CloudView(context.client, cloud.backend, leaving=leaving), context, cloud)
+
+
+async def trial_component(context: NodeContext | ServerContext, cloud: CloudConfig) -> Component | None:
+    """Like `component_of`, for the target of a swap, whose `create` may block."""
+    await rehearse_create("cloud", cloud.backend, replace(context, config=replace(context.config, cloud=cloud)), cloud.parameters)
+    return await component_of(context, cloud)
 
 
 async def _component_with(view: CloudView, context: NodeContext | ServerContext, cloud: CloudConfig) -> Component | None:

@@ -13,7 +13,7 @@ from moorings_core.supervise import ChangingComponents, Run
 from moorings_core.swaps.directives import Stage
 from moorings_core.swaps.follower import Assignment, SwapFollower
 
-from .components import cloud_of, component_of, identity, run_on_node, with_passwords
+from .components import cloud_of, identity, run_on_node, trial_component, with_passwords
 from .node_view import NodeCloudView
 
 
@@ -62,7 +62,7 @@ class NodeClouds:
     async def _refusal(self, follower: SwapFollower, assignment: Assignment) -> str:
         if assignment.directive and assignment.stage is Stage.CHECK:
             try:
-                await follower.during(assignment.directive, component_of(self._context, cloud_of(assignment.directive.target)))
+                await follower.during(assignment.directive, trial_component(self._context, cloud_of(assignment.directive.target)))
             except Exception as error:  # a backend of any package
                 return reason_of(error)
         return ""

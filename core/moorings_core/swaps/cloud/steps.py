@@ -24,7 +24,7 @@ from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import ServerSteps
 
-from .components import cloud_of, component_of
+from .components import cloud_of, component_of, trial_component
 from .departure import serves_by_another
 from .marks import mark_addresses, unmark
 
@@ -64,7 +64,7 @@ class CloudSteps(ServerSteps):
     async def check(self, run: SwapRun) -> None:
         """Refuse a cloud that can't be created or does not answer."""
         await self._require_same_location(run.source, run.target)
-        component = await self._component(cloud_of(run.target))
+        component: object = await trial_component(self._context, cloud_of(run.target))
         if isinstance(component, ChecksAccess):
             await run.waiting_for(f"an answer of {run.target.backend}")
             await await_backend(run.target.backend, component.check_access())

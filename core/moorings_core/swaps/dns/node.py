@@ -15,7 +15,7 @@ from pathlib import Path
 
 from moorings_core.client.resources import ENDPOINT_SLICES
 from moorings_core.config import backends
-from moorings_core.config.backend_calls import call_backend
+from moorings_core.config.backend_calls import call_backend, rehearse_create
 from moorings_core.config.resolv_conf import Upstream
 from moorings_core.polling import Attempts
 from moorings_core.ports import dns
@@ -110,6 +110,7 @@ class DnsSwap:
     async def _check(self, assignment: Assignment, directive: Directive) -> None:
         target = directive.target
         await call_backend(target.backend, partial(backends.check, "dns", target.backend, target.parameters))
+        await rehearse_create("dns", target.backend, self._context_of(assignment, target), {})
         if any(directive.source.settings.get(name) != target.settings.get(name) for name in ("upstreams", "resolvConf")):
             own = [*self._context.addresses, self._cluster_ip]
             upstreams = await asyncio.to_thread(configured_upstreams, assignment.config(target).services.dns, own)

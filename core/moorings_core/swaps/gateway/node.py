@@ -16,7 +16,7 @@ from moorings_core import problems
 from moorings_core.backoff import Backoff
 from moorings_core.client.resources import NODES
 from moorings_core.config import backends
-from moorings_core.config.backend_calls import await_backend, call_backend
+from moorings_core.config.backend_calls import await_backend, call_backend, rehearse_create
 from moorings_core.kernel import sysctl
 from moorings_core.log import get_logger
 from moorings_core.ports.backend import Component
@@ -176,7 +176,7 @@ class GatewaySwap:
         self._journal.remove(directory)
 
     async def _check(self, target: Choice) -> None:
-        await call_backend(target.backend, partial(backends.load, "gateway", target.backend))
+        await rehearse_create("gateway", target.backend, self._context_of(target, TRIAL), target.parameters)
         if await self._is_selected(target):
             await call_backend(target.backend, partial(backends.check, "gateway", target.backend, target.parameters))
 
@@ -198,11 +198,14 @@ class GatewaySwap:
 
     async def _create(self, choice: Choice, directory: str) -> Component | None:
         await call_backend(choice.backend, partial(backends.load, "gateway", choice.backend))
+        return backends.create("gateway", choice.backend, self._context_of(choice, directory), choice.parameters)
+
+    def _context_of(self, choice: Choice, directory: str) -> NodeContext:
         config = replace(self._context.config, gateway=GatewayConfig(choice.backend, choice.parameters))
         context = replace(self._context, config=config, run=self._context.run / directory)
         if directory == TRIAL:
             context = replace(context, addresses=(TRIAL_ADDRESS,), root=context.run)
-        return backends.create("gateway", choice.backend, context, choice.parameters)
+        return context
 
     def _swappable(self, directory: str) -> SwappableNode | None:
         component = self._components.get(directory)

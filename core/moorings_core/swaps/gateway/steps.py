@@ -7,7 +7,7 @@ import re
 from contextlib import suppress
 from functools import partial
 
-from moorings_core.config.backend_calls import call_backend
+from moorings_core.config.backend_calls import call_backend, rehearse_create
 from moorings_core.config.backends import create, load
 from moorings_core.ports.gateway import SwappableController, moves_listeners
 from moorings_core.ports.proxy import HEALTH_PORT
@@ -33,6 +33,8 @@ class GatewaySteps(Steps):
 
     async def check(self, run: SwapRun) -> None:
         """Ask the target's controller, then the nodes."""
+        context = ServerContext(run.client, await run.config(run.target))
+        await rehearse_create("gateway", run.target.backend, context, run.target.parameters)
         controller = await _controller(run, run.target)
         if controller and (refusal := await controller.refusal(run.source.parameters)):
             raise SwapFailed(refusal)

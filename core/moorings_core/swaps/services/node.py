@@ -15,7 +15,7 @@ from ipaddress import ip_network
 
 from moorings_core.client.resources import NODES
 from moorings_core.config import backends
-from moorings_core.config.backend_calls import STOP_SECONDS, call_backend
+from moorings_core.config.backend_calls import STOP_SECONDS, call_backend, rehearse_create
 from moorings_core.log import get_logger
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.errors import ApiError, first_cause, reason_of
@@ -35,6 +35,7 @@ log = get_logger(__name__)
 RETRY_SECONDS = 0.5
 OUTGOING_SECONDS = 10.0
 """How long a stage waits for the backend that it leads away from"""
+HUNG = "its removal hangs, so its rules may remain: restart the agent"
 Make = Callable[[str], ProxyComponent]
 
 
@@ -104,7 +105,7 @@ class ProxySwap:
             await self._remove({marker.name for marker in self._markers.iterdir()} - wanted.keys())
         elif any(not task.done() for task in self.tasks()):
             await self._remove(failures)
-        reasons = failures | dict.fromkeys(sorted(self._hung), "its removal hangs, so its rules may remain: restart the agent")
+        reasons = failures | dict.fromkeys(sorted(self._hung), HUNG)
         error = "; ".join(f"{name}: {reason}" for name, reason in reasons.items())
         await self._announce(None if assignment.active.backend in failures else assignment.active.backend, error)
         if needed.backend in failures and (needed == wanted[needed.backend]):
@@ -112,8 +113,7 @@ class ProxySwap:
         if directive and directive.stage is Stage.RETIRE and directive.source.backend in self._hung:
             raise ProxyError(error)
         if directive and directive.stage is Stage.CHECK:
-            await call_backend(needed.backend, partial(backends.check, "proxy", needed.backend, needed.parameters))
-            await self._pod_path.take_baseline()
+            await self._check(needed)
             ranges = map(ip_network, self._context.config.services.cidrs)
             return {"unrouted": not any(has_route(str(cidr[1])) for cidr in ranges)}
         if directive and directive.stage is Stage.VERIFY:
@@ -122,6 +122,14 @@ class ProxySwap:
                 await self._pod_path.verify(probed)
             return {"probed": probed}
         return {}
+
+    async def _check(self, target: Choice) -> None:
+        name = target.backend
+        if name in self._hung and not self._leaving[name].task.done():
+            raise ProxyError(f"{name}: {HUNG}")
+        await call_backend(name, partial(backends.check, "proxy", name, target.parameters))
+        await rehearse_create("proxy", name, self._context_of(target), target.parameters)
+        await self._pod_path.take_baseline()
 
     async def _serve(self, choice: Choice, is_needed: bool) -> str:
         """Return "" when a backend serves all Services, or why it can't. One that is not needed may still be starting."""
@@ -180,10 +188,12 @@ class ProxySwap:
     def _create(self, choice: Choice) -> ProxyComponent:
         if self._make is not None:
             return self._make(choice.backend)
+        return backends.create("proxy", choice.backend, self._context_of(choice), choice.parameters)
+
+    def _context_of(self, choice: Choice) -> NodeContext:
         config = self._context.config
         services = replace(config.services, backend=choice.backend, parameters=choice.parameters)
-        context = replace(self._context, config=replace(config, services=services))
-        return backends.create("proxy", choice.backend, context, choice.parameters)
+        return replace(self._context, config=replace(config, services=services))
 
     async def _announce(self, backend: str | None, error: str) -> None:
         """Write the annotations that `cluster status` and the commands of earlier releases read."""

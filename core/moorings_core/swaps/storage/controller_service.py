@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 
-from moorings_core.config.backend_calls import call_backend, run_component
+from moorings_core.config.backend_calls import call_backend, rehearse, run_component
 from moorings_core.config.backends import BrokenBackend, registered
 from moorings_core.kubelet.csi.client import CsiClient, is_listening
 from moorings_core.kubelet.csi.driver_registration import Driver, describe_controller
@@ -36,7 +36,10 @@ async def with_controller(
         raise BrokenBackend(f"the storage backend {driver.backend!r} declares controller_in_server, but has no create_controller")
     with _short_name(directory) as short:
         socket = short / "csi.sock"
-        component = backend.create_controller(ControllerContext(client, config, socket, is_trial), driver.parameters)
+        factory = partial(backend.create_controller, ControllerContext(client, config, socket, is_trial), driver.parameters)
+        if is_trial:
+            await rehearse(driver.backend, factory)
+        component = factory()
         done = asyncio.Event()
 
         async def use() -> None:

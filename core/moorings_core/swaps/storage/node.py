@@ -16,7 +16,7 @@ from yaml import YAMLError
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.resources import NODES
 from moorings_core.config import ConfigError
-from moorings_core.config.backend_calls import call_backend, run_component
+from moorings_core.config.backend_calls import call_backend, rehearse_create, run_component
 from moorings_core.config.backends import check, create, load
 from moorings_core.config.cluster_file import parse
 from moorings_core.config.cluster_map import FILE
@@ -137,6 +137,7 @@ class StorageDrivers:
     async def _refusal(self, backend: str, detail: Mapping[str, Any]) -> str:
         try:
             await call_backend(backend, partial(self._check, backend, detail))
+            await rehearse_create("storage", backend, self._context, detail["parameters"])
         except Exception as error:  # a backend's faulty check must not end the running drivers
             return reason_of(error)
         return ""

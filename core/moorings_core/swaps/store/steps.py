@@ -21,7 +21,7 @@ from moorings_core.ports.objects import Object
 from moorings_core.ports.store import Store, UnfinishedCopy, open_for_copy
 from moorings_core.store import active_store
 from moorings_core.store.active_store import ActiveStore
-from moorings_core.store.swap import SwappableStore
+from moorings_core.store.swap import SwappableStore, close_unused
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Choice, Section
 from moorings_core.swaps.run import SwapRun
@@ -82,7 +82,7 @@ class StoreSteps(ServerSteps):
                     )
                     raise SwapFailed(f"the new store is not empty: choose another location (etcd: another prefix){advice}")
             finally:
-                await target.close()
+                await close_unused(target)
 
     async def prepare(self, run: SwapRun) -> None:
         """Do nothing: the copy follows writes up to the moment of the switch."""
