@@ -10,7 +10,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Key, annotation_of
 
-from .health import survey
+from .health import ClusterObjects
 from .resources import NODES
 
 ANNOTATION = "moorings.dev/health-before-drain"
@@ -21,8 +21,9 @@ async def note_baseline(client: Client, node: str, doomed: Collection[Key]) -> B
 
     doomed: the pods whose loss the user has accepted.
     """
-    present = Baseline.of((await survey(client, without_pods=doomed)).readings)
-    afterwards = await survey(client, without_nodes=[node], without_pods=doomed)
+    objects = await ClusterObjects.read(client)
+    present = Baseline.of((await objects.survey(without_pods=doomed)).readings)
+    afterwards = await objects.survey(without_nodes=[node], without_pods=doomed)
     at_stake = present.missed_by(afterwards.readings).merged(await noted_baseline(client, node))
     await _annotate(client, node, at_stake.to_text() or None)
     return present.merged(at_stake)

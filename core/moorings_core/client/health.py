@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Awaitable, Callable, Collection, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
@@ -14,7 +14,7 @@ from moorings_core.component_helpers.workload_health import Baseline, Reading
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Forbidden, MooringsError
 from moorings_core.ports.losses import Waiver, enumeration
-from moorings_core.ports.objects import Key, key_of, name_of
+from moorings_core.ports.objects import Key, Object, key_of, name_of
 
 from . import resources
 from .paging import all_of
@@ -54,27 +54,51 @@ class Survey:
         return [f"already unhealthy: {enumeration(ill)}"] if ill else []
 
 
-async def survey(client: Client, *, without_nodes: Collection[str] = (), without_pods: Collection[Key] = ()) -> Survey:
-    """Read a cluster's health, as if some nodes and pods were gone. Raises ApiError, Unhealthy."""
-    try:
-        nodes = {name_of(node) for node in await all_of(client, resources.NODES) if is_ready(node)} - set(without_nodes)
-        pods = [pod for pod in await all_of(client, resources.PODS) if key_of(pod) not in without_pods]
-        controllers = {resource.kind: await all_of(client, resource) for resource in CONTROLLERS}
-        services = await all_of(client, resources.SERVICES)
-        slices = await all_of(client, resources.ENDPOINT_SLICES)
-        claims = await all_of(client, resources.PERSISTENT_VOLUME_CLAIMS)
-    except Forbidden as error:
-        raise Unhealthy(f"the health of the workloads can't be read: {error}. {SKIP_ADVICE}") from None
+@dataclass(frozen=True, slots=True)
+class ClusterObjects:
+    """The objects that show a cluster's health. `controllers` are by kind."""
 
-    def judge() -> Survey:
+    nodes: Sequence[Object]
+    pods: Sequence[Object]
+    controllers: Mapping[str, Sequence[Object]]
+    services: Sequence[Object]
+    slices: Sequence[Object]
+    claims: Sequence[Object]
+
+    @classmethod
+    async def read(cls, client: Client) -> ClusterObjects:
+        """List them. Raises ApiError, Unhealthy."""
+        try:
+            return cls(
+                nodes=await all_of(client, resources.NODES),
+                pods=await all_of(client, resources.PODS),
+                controllers={resource.kind: await all_of(client, resource) for resource in CONTROLLERS},
+                services=await all_of(client, resources.SERVICES),
+                slices=await all_of(client, resources.ENDPOINT_SLICES),
+                claims=await all_of(client, resources.PERSISTENT_VOLUME_CLAIMS),
+            )
+        except Forbidden as error:
+            raise Unhealthy(f"the health of the workloads can't be read: {error}. {SKIP_ADVICE}") from None
+
+    async def survey(self, *, without_nodes: Collection[str] = (), without_pods: Collection[Key] = ()) -> Survey:
+        """Judge them as if some nodes and pods were gone. That runs in a thread, or a large cluster would hold up a server's requests."""
+        return await asyncio.to_thread(self._judge, without_nodes, without_pods)
+
+    def _judge(self, without_nodes: Collection[str], without_pods: Collection[Key]) -> Survey:
+        nodes = {name_of(node) for node in self.nodes if is_ready(node)} - set(without_nodes)
+        pods = [pod for pod in self.pods if key_of(pod) not in without_pods]
         readings = [
-            *workload_health.of_workloads(controllers, pods, nodes, is_draining=bool(without_nodes)),
-            *workload_health.of_services(services, slices),
-            *workload_health.of_claims(claims),
+            *workload_health.of_workloads(self.controllers, pods, nodes, is_draining=bool(without_nodes)),
+            *workload_health.of_services(self.services, self.slices),
+            *workload_health.of_claims(self.claims),
         ]
         return Survey(readings, workload_health.probe_seconds(pods))
 
-    return await asyncio.to_thread(judge)  # in a server, a large cluster would hold up the requests
+
+async def survey(client: Client, *, without_nodes: Collection[str] = (), without_pods: Collection[Key] = ()) -> Survey:
+    """Read a cluster's health, as if some nodes and pods were gone. Raises ApiError, Unhealthy."""
+    objects = await ClusterObjects.read(client)
+    return await objects.survey(without_nodes=without_nodes, without_pods=without_pods)
 
 
 class _Recovery:
