@@ -19,6 +19,7 @@ from moorings_core.values.durations import seconds_of
 
 from . import yaml_nodes
 from .errors import NO_SPACE, ConfigError, combine_errors, not_yaml
+from .passwords import FIELD as PASSWORD
 
 T = TypeVar("T")
 Parser = Callable[["Cursor"], T]
@@ -63,7 +64,7 @@ class Cursor:
         if self.is_empty():
             return {}
         if not isinstance(self.node, yaml.MappingNode):
-            missing = NO_SPACE.match(str(self.node.value)) if isinstance(self.node, yaml.ScalarNode) and not self.is_quoted() else None
+            missing = NO_SPACE.match(str(self.node.value)) if self._is_printable() and not self.is_quoted() else None
             raise self.fail(
                 f"expected a mapping, got {self.describe()}" + (f": a space is missing after {missing[1]!r}" if missing else "")
             )
@@ -87,7 +88,7 @@ class Cursor:
         if self.is_empty():
             return []
         if not isinstance(self.node, yaml.SequenceNode):
-            hint = f": write it as a list, [{self.node.value}]" if isinstance(self.node, yaml.ScalarNode) else ""
+            hint = f": write it as a list, [{self.node.value}]" if self._is_printable() else ""
             raise self.fail(f"expected a list, got {self.describe()}{hint}")
         return [Cursor(child, f"{self.path}[{i}]", self.source) for i, child in enumerate(self.node.value)]
 
@@ -140,9 +141,14 @@ class Cursor:
         """Return a short description of the value."""
         if self.is_empty():
             return "nothing"
-        if isinstance(self.node, yaml.ScalarNode):
+        if self._is_printable():
             return f"{'the text ' if self.is_quoted() else ''}{self.node.value!r}"
+        if isinstance(self.node, yaml.ScalarNode):
+            return "a single value"
         return "a list" if isinstance(self.node, yaml.SequenceNode) else "a mapping"
+
+    def _is_printable(self) -> bool:
+        return isinstance(self.node, yaml.ScalarNode) and self.path.rpartition(".")[2] != PASSWORD
 
 
 def parse_document(text: str, source: str) -> Cursor | None:

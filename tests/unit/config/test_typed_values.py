@@ -152,6 +152,12 @@ def test_a_password_is_never_printed(field):
     assert message.startswith("c.yaml:6: ") and "s3cret" not in message
 
 
+@pytest.mark.parametrize("field", ["registryMirrors", "evictionSoftGracePeriod", "evictionHard"])
+def test_a_misplaced_password_is_never_printed(field):
+    message = refusal(f"kubelet: {{{field}: {{password: s3cret}}}}")
+    assert f"kubelet.{field}.password" in message and "s3cret" not in message
+
+
 @pytest.mark.parametrize(
     ("text", "message"),
     [
