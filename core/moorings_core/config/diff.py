@@ -20,6 +20,10 @@ WORDS = {"cidrs": "CIDRs", "id": "ID", "gc": "GC"}
 URL_PASSWORD = re.compile(r"(://[^/:@\s]*:)[^/\s]*@")
 DERIVED = ("timing", "topology")
 AMOUNTS = ("memory", "disk", "max_size", "container_log_max_size")
+DURATION = re.compile(
+    r"server\.backups\.(every|maxAge)|kubelet\.(overcommit\.)?\w+(Period|PeriodCriticalPods|Age|Timeout|Delay|Life)(\..+)?"
+)
+"""The paths whose values are seconds"""
 NAMED = ("storage", "addons", "nodes")
 
 
@@ -35,6 +39,8 @@ class Change(NamedTuple):
         """Both values, without passwords."""
         if self.path.endswith(f".{PASSWORD}"):
             return f"{'...' if self.old else 'nothing'} -> {'...' if self.new else 'nothing'}"
+        if DURATION.fullmatch(self.path):
+            return f"{_duration(self.old)} -> {_duration(self.new)}"
         return f"{shown(self.old)} -> {shown(self.new)}"
 
     def __str__(self) -> str:
@@ -61,6 +67,15 @@ def shown(value: Any) -> str:
     if isinstance(value, list | tuple):
         return f"[{', '.join(map(shown, value))}]"
     return URL_PASSWORD.sub(r"\1...@", str(value)) if value != "" else '""'
+
+
+def _duration(seconds: float | None) -> str:
+    if not seconds:
+        return "nothing" if seconds is None else "0s"
+    for unit, length in (("h", 3600), ("m", 60)):
+        if seconds % length == 0:
+            return f"{seconds // length:.0f}{unit}"
+    return f"{seconds:.15g}s"
 
 
 def _between(path: str, old: Any, new: Any) -> Iterator[Change]:

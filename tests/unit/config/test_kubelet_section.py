@@ -20,6 +20,15 @@ def test_a_change_is_shown_by_the_names_of_the_file():
 
 
 @pytest.mark.parametrize(
+    ("given", "values"),
+    [("imageMinimumGCAge: 36h", "2m -> 36h"), ("endpointDrainTimeout: 500ms", "2s -> 0.5s"), ("overcommit: {halfLife: 90s}", "10m -> 90s")],
+)
+def test_a_changed_duration_is_shown_with_its_unit(given, values):
+    (change,) = changed_fields(load_text(""), load_text(f"kubelet: {{{given}}}"))
+    assert change.values == values
+
+
+@pytest.mark.parametrize(
     ("given", "error"),
     [
         ("evictionHard: {memory.availabel: 1Gi}", "did you mean 'memory.available'"),
