@@ -27,7 +27,7 @@ def command(file: Path, data: Path, config_file: Path | None, force: bool = Fals
 
     Example: moorings backup /root/cluster.backup
     """
-    preview = announce_host(dry_run=dry_run, output=output)
+    preview = announce_host(data, dry_run=dry_run, output=output)
     page = save(file, data, config_file, force=force, dry_run=dry_run)
     contents = f"{len(page.records)} objects at revision {page.revision}"
     if dry_run:

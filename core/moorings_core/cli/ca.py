@@ -37,7 +37,7 @@ def rotate(data: Path, wait: float, dry_run: bool = False, output: str = "text")
 
     Example: moorings ca rotate
     """
-    preview = announce_host(dry_run=dry_run, output=output)
+    preview = announce_host(data, dry_run=dry_run, output=output)
     asyncio.run(ca_rotation_steps.rotate(CaRotationDriver(data / "pki", wait), dry_run=dry_run))
     if dry_run:
         preview.show(PlanStep(str(data / "pki"), "new keys, trusted beside the old ones", Method.LIVE))
@@ -59,7 +59,7 @@ def finish(data: Path, wait: float, force: bool, dry_run: bool = False, output: 
 
     Example: moorings ca finish
     """
-    preview = announce_host(dry_run=dry_run, output=output)
+    preview = announce_host(data, dry_run=dry_run, output=output)
     asyncio.run(ca_rotation_steps.finish(CaRotationDriver(data / "pki", wait), force=force, dry_run=dry_run))
     if dry_run:
         loss = Loss(LossKind.FUNCTION, "access with certificates of the old CA, and with tokens that the old key signed")

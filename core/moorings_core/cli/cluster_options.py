@@ -1,4 +1,4 @@
-"""The options that choose a verb's cluster: [LAB], --name, --kubeconfig and --context. `cluster_choice` has the rule.
+"""The options that choose a command's cluster: [LAB], --name, --kubeconfig and --context. `cluster_choice` has the rule.
 
 Only click is imported here, so that `--help` stays fast.
 """
@@ -47,9 +47,9 @@ CONTEXT = click.option("--context", "context_name", metavar="NAME", allow_from_a
 
 
 def choosing_cluster(default: Default, kubeconfig: Verb = USER_KUBECONFIG, name: Verb = LAB_OPTION) -> Callable[[Verb], Verb]:
-    """Return a decorator that adds --name, --kubeconfig and --context. The verb receives them, and any [LAB], as `cluster`.
+    """Return a decorator that adds --name, --kubeconfig and --context. The command receives them, and any [LAB], as `cluster`.
 
-    A verb passes options of its own where their types, defaults or variables are released.
+    A command passes options of its own where their types, defaults or variables are released.
     """
 
     def decorate(verb: Verb) -> Verb:
@@ -65,16 +65,16 @@ def choosing_cluster(default: Default, kubeconfig: Verb = USER_KUBECONFIG, name:
 
 
 with_cluster_options = choosing_cluster(Default.LAB, KUBECONFIG)
-"""For a verb whose arguments leave no room for [LAB]"""
+"""For a command whose arguments leave no room for [LAB]"""
 
 
 def with_cluster(verb: Verb) -> Verb:
-    """Add [LAB], --name, --kubeconfig and --context to a verb, which receives them as `cluster: ChosenCluster`."""
+    """Add [LAB], --name, --kubeconfig and --context to a command, which receives them as `cluster: ChosenCluster`."""
     return LAB_ARGUMENT(with_cluster_options(verb))
 
 
 def with_lab_options(verb: Verb) -> Verb:
-    """As `with_cluster_options`, for a verb that only works on labs. It receives `name`, which is None for the default lab."""
+    """As `with_cluster_options`, for a command that only works on labs. It receives `name`, which is None for the default lab."""
 
     @functools.wraps(verb)
     def called(*words: Any, cluster: ChosenCluster, **options: Any) -> Any:
@@ -89,7 +89,7 @@ def with_lab_options(verb: Verb) -> Verb:
 
 
 def take_cluster(options: dict[str, Any], default: Default) -> ChosenCluster:
-    """Remove the options that choose the cluster from a verb's options, and return their choice. Raises UsageError."""
+    """Remove the options that choose the cluster from a command's options, and return their choice. Raises UsageError."""
     lab = one_of(options.pop("lab", None), _take_flag(options, "name", "MOORINGS_LAB_NAME"))
     kubeconfig = _take_flag(options, "kubeconfig_file" if "kubeconfig_file" in options else "kubeconfig", "KUBECONFIG")
     context = options.pop("context_name", None)

@@ -42,7 +42,7 @@ def command(
 
     Example: moorings credentials node-1 --address 192.0.2.11 --server 192.0.2.10 --out node-1
     """
-    preview = announce_host(dry_run=dry_run, output=output)
+    preview = announce_host(data, dry_run=dry_run, output=output)
     issue(node, addresses, host, out, data=data, config_file=config_file, force=force, dry_run=dry_run)
     if dry_run:
         loss = Loss(LossKind.DATA, "the present credentials in", [ObjectName("File", "", str(out))])

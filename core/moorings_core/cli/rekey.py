@@ -34,7 +34,7 @@ def command(
     Servers that share a store need the same key file, so edit it by hand in that case: add the new key in second place on every server,
     then move it to first place.
     """
-    preview = announce_host(dry_run=dry_run, output=output)
+    preview = announce_host(data, dry_run=dry_run, output=output)
     plan = rekey.prepare(data, config_file, force=force)
     if dry_run:
         preview.show(PlanStep(str(plan.key_file), "add a new key", Method.LIVE))

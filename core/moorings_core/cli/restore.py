@@ -26,7 +26,7 @@ def command(file: Path, data: Path, config_file: Path | None, dry_run: bool = Fa
 
     Example: moorings restore /root/cluster.backup
     """
-    preview = announce_host(dry_run=dry_run, output=output)
+    preview = announce_host(data, dry_run=dry_run, output=output)
     config = load_file(config_file or installation.cluster_file(data)).server.store
     count, revision = asyncio.run(restore(file, data, config, dry_run=dry_run))
     contents = f"{count} objects of revision {revision}"

@@ -26,6 +26,8 @@ IN_POD = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 class KubeconfigError(MooringsError):
     """The file cannot be used; the message names the file and the field."""
 
+    exit_code = 2
+
 
 @dataclass(frozen=True, slots=True)
 class Pem:

@@ -9,6 +9,7 @@ import sys
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
+from pathlib import Path
 
 from .output import printable
 from .plan_output import plan_json, plan_text
@@ -85,9 +86,10 @@ def announce(target: str, server: str = "", *, dry_run: bool = False, output: st
     return Preview(target, server, output)
 
 
-def announce_host(*, dry_run: bool = False, output: str = "text") -> Preview:
-    """As `announce`, for a command that changes the machine that it runs on."""
-    return announce(f"host {os.uname().nodename}", dry_run=dry_run, output=output)
+def announce_host(data: Path | None = None, *, dry_run: bool = False, output: str = "text") -> Preview:
+    """As `announce`, for a command that changes the machine that it runs on, or a server's data directory there."""
+    host = f"host {os.uname().nodename}"
+    return announce(f"{host}, data in {data.absolute()}" if data else host, dry_run=dry_run, output=output)
 
 
 def is_at_terminal() -> bool:

@@ -79,8 +79,9 @@ def test_flags_then_the_context_then_the_environment_then_the_default(words, kub
 
 @pytest.mark.parametrize(("words", "kubeconfig"), [("", "broken"), ("--context typo", "to-shop"), ("--context ''", "to-shop")])
 def test_a_wrong_choice_never_falls_back(words, kubeconfig):
-    with pytest.raises((KubeconfigError, click.UsageError)):
+    with pytest.raises((KubeconfigError, click.UsageError)) as raised:
         chosen(words, kubeconfig)
+    assert raised.value.exit_code == 2
 
 
 def test_verbs_of_labs_follow_only_a_context_of_a_lab():

@@ -1,6 +1,7 @@
 """Walks all commands, and holds them to docs/reference/commands.md."""
 
 import asyncio
+import re
 import sys
 from pathlib import Path
 
@@ -107,7 +108,7 @@ def test_a_dry_run_on_a_server_prints_a_plan_and_leaves_nothing(name, tmp_path, 
     monkeypatch.chdir(tmp_path)
     asyncio.run(make_data(tmp_path / "data", "shop"))
     Authority.load_or_create(tmp_path / "data/pki", "shop")
-    assert CliRunner().invoke(cli.group, "backup saved --data data").stderr.startswith("target: host ")
+    assert re.match(r"target: host \S+, data in /.+/data\n", CliRunner().invoke(cli.group, "backup saved --data data").stderr)
     before = files()
     result = CliRunner().invoke(cli.group, f"{name} {OF_A_SERVER[name]} --dry-run -o json", catch_exceptions=False)
     assert plan_of(result.stdout)["steps"]
