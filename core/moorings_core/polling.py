@@ -1,4 +1,4 @@
-"""Waits for conditions that send no event. A look is never interrupted, so one that can hang needs its own timeout."""
+"""Waits for conditions that send no event. A check is never interrupted, so one that can hang needs its own timeout."""
 
 from __future__ import annotations
 
@@ -54,17 +54,17 @@ class Attempts:
         return self._count
 
 
-def poll(look: Callable[[], T], limit: float | Deadline, pause: float | Backoff) -> T | None:
-    """Return the first true result of `look`, None if there is none in time. Blocks."""
+def poll(check: Callable[[], T], limit: float | Deadline, pause: float | Backoff) -> T | None:
+    """Return the first true result of `check`, None if there is none in time. Blocks."""
     for _ in Attempts(limit, pause):
-        if found := look():
+        if found := check():
             return found
     return None
 
 
-async def poll_async(look: Callable[[], T], limit: float | Deadline, pause: float | Backoff) -> T | None:
-    """Like `poll`, on the event loop. For a look that has to be awaited, loop over `Attempts`."""
+async def poll_async(check: Callable[[], T], limit: float | Deadline, pause: float | Backoff) -> T | None:
+    """Like `poll`, on the event loop. For a check that has to be awaited, loop over `Attempts`."""
     async for _ in Attempts(limit, pause):
-        if found := look():
+        if found := check():
             return found
     return None

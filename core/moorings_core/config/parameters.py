@@ -110,7 +110,7 @@ def importable_declaration(port: str, backend: str) -> Declaration | None:
     """As `declaration`, but None for one that can't be imported."""
     try:
         return declaration(port, backend)
-    except BrokenBackend:  # reported where somebody chooses it
+    except BrokenBackend:  # reported when a cluster file or a swap selects it
         return None
 
 

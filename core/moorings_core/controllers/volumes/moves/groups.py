@@ -27,7 +27,7 @@ def group_of(move: Object) -> Iterable[str]:
 
 
 def partners(state: MoveState) -> list[MoveState]:
-    """Return the moves of the group's other claims. A move to another node replaces pods, so it is nobody's partner."""
+    """Return the moves of the group's other claims. A move to another node replaces pods, so it joins no group."""
     members = _members(state)
     if len(members) > MAX_GROUP or _changes_node(state):
         return []
