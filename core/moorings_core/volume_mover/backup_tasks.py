@@ -6,12 +6,14 @@ import asyncio
 import base64
 from contextlib import suppress
 
+from moorings_core.backoff import Backoff
 from moorings_core.client.resources import BACKUP_REPOSITORIES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, SECRETS
 from moorings_core.component_helpers import volume_backups as backups
 from moorings_core.component_helpers.volume_backups import RUNNING
 from moorings_core.component_helpers.volume_matching import size
 from moorings_core.component_helpers.volume_moves import HOLD, move_of
 from moorings_core.limits import MAX_BACKUP_PASSWORD_BYTES
+from moorings_core.polling import Attempts
 from moorings_core.ports.errors import MooringsError, NotFound, reason_of
 from moorings_core.ports.objects import Object, annotation_of
 from moorings_core.volume_copy.backups.job import JobFailed
@@ -154,17 +156,13 @@ class TaskMover:
 
     async def _mount(self) -> str:
         """A cloud needs a while to attach a disk, which is no failed attempt."""
-        deadline = asyncio.get_running_loop().time() + MOUNT_SECONDS
-        pause = SHORT_SECONDS
-        while True:
+        async for _ in Attempts(MOUNT_SECONDS, Backoff(SHORT_SECONDS, 5.0)):
             try:
                 return await mount(self._node, self._pod, self._volume_name())
             except (MooringsError, OSError, TimeoutError) as error:
-                if asyncio.get_running_loop().time() > deadline:
-                    raise JobFailed("MountFailed", f"the volume could not be mounted on {self._node.name}: {reason_of(error)}") from error
-                await self._say({"error": f"{self._node.name}: {reason_of(error)}"})
-            await asyncio.sleep(pause)
-            pause = min(2 * pause, 5.0)
+                failure = f"{self._node.name}: {reason_of(error)}"
+                await self._say({"error": failure})
+        raise JobFailed("MountFailed", f"the volume could not be mounted on {failure}")
 
     async def _show(self, fields: Object) -> None:
         if "begun" in fields:
