@@ -24,12 +24,12 @@ from moorings_core.ports.simulation import REAL_NODES
 from .backend_swap import Spec
 from .choice import Choice, config_of
 from .directives import runs_port
+from .dns.forecast import forecast as dns_forecast
 from .stored_file import read_file
 
 GATEWAY_GROUP = "gateway.networking.k8s.io"
 GATEWAYS = Resource(GATEWAY_GROUP, "v1", "gateways", "Gateway", True)
 GATEWAY_CLASSES = Resource(GATEWAY_GROUP, "v1", "gatewayclasses", "GatewayClass", False)
-DNS_ENTRIES = ("hosts", "stubDomains", "rewrites")
 
 
 async def forecast(client: Client, spec: Spec, source: Choice, target: Choice) -> Forecast:
@@ -39,6 +39,8 @@ async def forecast(client: Client, spec: Spec, source: Choice, target: Choice) -
         from .storage.forecast import forecast as storage_forecast  # it imports the volume controllers
 
         return await storage_forecast(client, spec, source, target)
+    if port == "dns":
+        return await dns_forecast(client, source, target)
     if port == "store":
         gap = await call_backend(target.backend, partial(_Gap, port, source, target))
         if Capability.DURABILITY in gap.missing and not gap.doubt:
@@ -107,18 +109,7 @@ async def _of_gateway(client: Client, source: Choice, target: Choice) -> AsyncIt
         yield Loss(LossKind.ROUTE, "the addresses and routes of", [*ingresses, *gateways], gap.doubt)
 
 
-async def _of_dns(client: Client, source: Choice, target: Choice) -> AsyncIterator[Loss]:
-    names = [ObjectName("DNSName", "", name) for name in sorted(_dns_names(source) - _dns_names(target))]
-    yield Loss(LossKind.DNS, "the DNS entries for", names)
-
-
-LOSSES = {"network": _of_network, "cloud": _of_cloud, "gateway": _of_gateway, "dns": _of_dns}
-
-
-def _dns_names(choice: Choice) -> set[str]:
-    if choice.backend in EXTERNAL_NAMES:
-        return set()
-    return {name for setting in DNS_ENTRIES for name in choice.settings.get(setting) or ()}
+LOSSES = {"network": _of_network, "cloud": _of_cloud, "gateway": _of_gateway}
 
 
 async def _nodes(client: Client) -> list[ObjectName]:

@@ -10,6 +10,7 @@ from moorings_core.config import load_text
 from moorings_core.config.diff import changed_fields
 from moorings_core.operations.apply.setting_losses import restart_losses, setting_losses
 from moorings_core.operations.swap_planning import plan_swap
+from moorings_core.ports import dns
 from moorings_core.ports.losses import Waiver
 from moorings_core.swaps.requests import SwapRefused, run_swap
 from moorings_testing import pod, service
@@ -19,6 +20,8 @@ TO_SHOP = {"defaultBackend": {"service": {"name": "shop", "port": {"number": 80}
 OBJECTS = [
     service("shop", type="LoadBalancer") | {"status": {"loadBalancer": {"ingress": [{"ip": "192.0.2.7"}]}}},
     service("inside"),
+    {"apiVersion": "v1", "kind": "Service"} | dns.service("10.96.0.0/16"),
+    pod("coredns", "kube-system", labels={"k8s-app": "kube-dns"}, ready=True, ip="10.64.0.2"),
     {"apiVersion": NETWORKING, "kind": "NetworkPolicy", "metadata": {"name": "deny"}, "spec": {"podSelector": {}}},
     {"apiVersion": NETWORKING, "kind": "Ingress", "metadata": {"name": "front"}, "spec": TO_SHOP},
 ]

@@ -3,8 +3,17 @@
 import pytest
 from tests.policy_objects import ALL, cluster_policy, rule
 
-from moorings_core.client.resources import BACKEND_SWAPS, CLUSTER_NETWORK_POLICIES, CUSTOM_RESOURCE_DEFINITIONS, NETWORK_POLICIES, SERVICES
+from moorings_core.client.resources import (
+    BACKEND_SWAPS,
+    CLUSTER_NETWORK_POLICIES,
+    CUSTOM_RESOURCE_DEFINITIONS,
+    NETWORK_POLICIES,
+    PODS,
+    SERVICES,
+)
+from moorings_core.operations.swap_planning import plan_swap
 from moorings_core.ports import dns
+from moorings_core.ports.losses import ObjectName, Waiver
 from moorings_core.swaps.dns.egress_policies import blocked_pods
 from moorings_core.swaps.dns.kube_dns import KubeDns
 from moorings_core.swaps.dns.steps import DnsSteps
@@ -53,7 +62,7 @@ async def isolate(world, name, *rules):
 
 async def test_pods_that_would_lose_dns_refuse_the_swap_unless_it_is_forced(world):
     await isolate(world, "deny")
-    with pytest.raises(SwapRefused, match=r"NetworkPolicies keep default/shop from.*nothing was changed"):
+    with pytest.raises(SwapRefused, match=r"lose DNS in the pods default/shop;.*--allow-dns-loss.*nothing was changed"):
         await run_swap(world.client, SWAP)
     await run_swap(world.client, SWAP | {"options": {"force": True}})
 
@@ -74,7 +83,7 @@ async def test_rules_by_domain_name_refuse_the_swap(world):
 async def test_one_rule_has_to_allow_both_port_and_peer(world):
     servers = await KubeDns(world.client).pod_servers()
     await isolate(world, "deny", *BLOCKING)
-    assert await blocked_pods(world.client, servers) == ["default/shop"]
+    assert await blocked_pods(world.client, servers) == [ObjectName("Pod", "default", "shop")]
     for allowing in ALLOWING:
         await isolate(world, "allow", allowing)
         assert await blocked_pods(world.client, servers) == [], allowing
@@ -85,3 +94,12 @@ async def test_settings_that_lose_their_effect_are_named(world):
     await run_swap(world.client, SWAP)
     (swap,) = (await world.client.list(BACKEND_SWAPS)).items
     assert "ignores services.dns.upstreams:" in swap["status"]["notes"][0]
+
+
+async def test_a_plan_that_only_reads_names_the_blocked_pods_and_a_missing_server(world):
+    await isolate(world, "deny")
+    (loss,) = (await plan_swap(world.client, SWAP, "", checked=False)).losses
+    assert (loss.objects, loss.waiver) == ([ObjectName("Pod", "default", "shop")], Waiver.ALLOW_DNS_LOSS)
+    await world.client.delete(PODS, "coredns", "kube-system")
+    (refusal,) = (await plan_swap(world.client, SWAP | {"backend": "none"}, "", checked=False)).refusals
+    assert "deploy CoreDNS" in refusal

@@ -14,6 +14,7 @@ from moorings_core.client.resources import CLUSTER_NETWORK_POLICIES, NAMESPACES,
 from moorings_core.ports.client import Client
 from moorings_core.ports.dns import NAMESPACE
 from moorings_core.ports.errors import NotFound
+from moorings_core.ports.losses import ObjectName
 from moorings_core.ports.objects import Object, key_of, labels_of
 from moorings_core.scheme.selectors import from_label_selector
 
@@ -22,7 +23,7 @@ from .kube_dns import PodServer
 UNFINISHED = "status.phase!=Succeeded,status.phase!=Failed"
 
 
-async def blocked_pods(client: Client, servers: Collection[PodServer]) -> list[str]:
+async def blocked_pods(client: Client, servers: Collection[PodServer]) -> list[ObjectName]:
     """Return the pods that use cluster DNS and may not send UDP queries to all of its servers."""
     dns_namespace = await client.get(NAMESPACES, NAMESPACE)
     by_namespace: dict[str, list[Object]] = {}
@@ -36,15 +37,15 @@ async def blocked_pods(client: Client, servers: Collection[PodServer]) -> list[s
                 continue
             isolating = [policy for policy in policies if _selects(policy["spec"].get("podSelector"), pod)]
             if isolating and not all(any(_allows(policy, server, dns_namespace) for policy in isolating) for server in servers):
-                names.append(str(key_of(pod)))
+                names.append(ObjectName.of("Pod", pod))
     return names
 
 
-async def policies_by_name(client: Client) -> list[str]:
+async def policies_by_name(client: Client) -> list[ObjectName]:
     """Return the ClusterNetworkPolicies with `domainNames`, which admit nothing under another DNS server."""
     for resource in CLUSTER_NETWORK_POLICIES:
         with suppress(NotFound):
-            return [key_of(policy).name async for policy in pages_of(client, resource) if _has_domain_names(policy)]
+            return [ObjectName.of(resource.kind, policy) async for policy in pages_of(client, resource) if _has_domain_names(policy)]
     return []
 
 

@@ -14,7 +14,6 @@ from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import Steps
 
-from .egress_policies import blocked_pods, policies_by_name
 from .kube_dns import KubeDns
 
 MAX_PROBED = 8
@@ -34,7 +33,7 @@ class DnsSteps(Steps):
                 raise SwapFailed(f"name the ports 53 of the Service {dns.NAMESPACE}/{dns.NAME} `dns` (UDP) and `dns-tcp` (TCP) first")
             await run.remember(hadSelector=bool(spec.get("selector")))
         if _is_external(run.target):
-            await _check_external(run)
+            await _note_ignored_settings(run)
         await self._probe(run, Stage.CHECK)
         if not run.nodes.items:
             await run.note("not verified: the cluster has no nodes yet")
@@ -95,17 +94,7 @@ class DnsSteps(Steps):
             await service.delete_node_slices()
 
 
-async def _check_external(run: SwapRun) -> None:
-    if _is_handover(run) and (pods := await blocked_pods(run.client, await KubeDns(run.client).pod_servers())):
-        problem = f"NetworkPolicies keep {some(pods)} from reaching the external DNS"
-        if Waiver.ALLOW_DNS_LOSS not in run.waivers:
-            raise SwapFailed(f"{problem}: allow egress to its pods as docs/guides/services.md shows, or use --allow-dns-loss")
-        await run.note(problem)
-    if _is_handover(run) and (policies := await policies_by_name(run.client)):
-        problem = f"the domainNames of ClusterNetworkPolicy {some(policies)} admit nothing with an external DNS"
-        if Waiver.ALLOW_DNS_LOSS not in run.waivers:
-            raise SwapFailed(f"{problem}: replace them by networks, or use --allow-dns-loss")
-        await run.note(problem)
+async def _note_ignored_settings(run: SwapRun) -> None:
     # resolvConf stays in effect, for pods with dnsPolicy Default.
     if ignored := [f"services.dns.{name}" for name, value in run.target.settings.items() if value and name != "resolvConf"]:
         await run.note(f"an external DNS ignores {some(ignored)}: set the same in its own configuration")
