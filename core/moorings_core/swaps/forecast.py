@@ -41,6 +41,8 @@ async def forecast(client: Client, spec: Spec, source: Choice, target: Choice) -
         return await storage_forecast(client, spec, source, target)
     if port == "dns":
         return await dns_forecast(client, source, target)
+    if port == "services" and target.backend in EXTERNAL_NAMES and source.backend not in EXTERNAL_NAMES:
+        return Forecast(notes=["kube-proxy or its replacement has to run on every node; only the probes of the real swap verify that"])
     if port == "store":
         gap = await call_backend(target.backend, partial(_Gap, port, source, target))
         if Capability.DURABILITY in gap.missing and not gap.doubt:

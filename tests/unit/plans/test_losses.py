@@ -109,3 +109,8 @@ def test_the_password_in_a_url_is_not_shown():
 async def test_reading_alone_refuses_a_store_in_memory(api):
     step = await plan_swap(api.client, {"port": "store", "backend": "memory"}, "", checked=False)
     assert "loses all data" in step.obstacles[0]
+
+
+async def test_the_plan_of_an_external_proxy_says_what_it_can_not_verify(api):
+    step = await plan_swap(api.client, {"port": "services", "backend": "none"}, "", checked=False)
+    assert step.notes[0].startswith("kube-proxy or its replacement has to run")

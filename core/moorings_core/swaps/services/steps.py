@@ -51,8 +51,6 @@ class ServicesSteps(Steps):
         addresses = await create_probe(run)
         if not addresses:
             raise SwapFailed(f"neither an API server nor a node has an address in the IP family of Services; {SKIP_ADVICE}")
-        if run.target.backend in EXTERNAL_NAMES:
-            await run.note("probing the external proxy: kube-proxy or its replacement has to run on every node")
         reports = await self.on_nodes(run, Stage.VERIFY, {"addresses": addresses})
         if unprobed := [name for name, report in reports.items() if not report.detail.get("probed")]:
             await on_each(run, unprobed, partial(_probe_from_pod, run, addresses[0]))
