@@ -17,7 +17,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import Protocol, runtime_checkable
+from typing import Literal, Protocol, runtime_checkable
 
 from .cluster import ClusterConfig
 from .errors import MooringsError
@@ -78,6 +78,8 @@ class CloudResource:
     kind: str
     name: str
     detail: str = ""
+    action: Literal["create", "update", "delete"] = field(default="create", compare=False)
+    """In the result of `Provisioner.plan`: what would be done to it"""
 
     def __str__(self) -> str:
         return f"{self.kind} {self.name}" + (f" ({self.detail})" if self.detail else "")

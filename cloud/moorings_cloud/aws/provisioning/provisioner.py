@@ -49,7 +49,7 @@ class AwsProvisioner:
         """Check the file against the cloud, and return what would be created or changed."""
         with self._stacks() as stacks:
             steps = self._checked(stacks, self._site.desired(_all(stacks)))
-        return [CloudResource(step.key.type.replace("-", " "), step.key.name, step.reason) for step in steps]
+        return [CloudResource(step.key.type.replace("-", " "), step.key.name, step.reason, step.verb) for step in steps]
 
     @advising()
     def ensure_infrastructure(self) -> ClusterSettings:

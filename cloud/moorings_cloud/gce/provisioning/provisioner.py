@@ -6,6 +6,7 @@ import asyncio
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from functools import cached_property
 
 from moorings_cloud.engine.errors import AccessDenied, CloudError, InvalidConfiguration, QuotaExceeded
@@ -129,7 +130,7 @@ class GceProvisioner:
         with self._stacks() as stacks:
             steps = self._steps(stacks)
         apis = [CloudResource("API", f"{api}.googleapis.com", "to be enabled") for api in self._disabled]
-        return [*apis, *(_described(*step.key, "" if step.verb == "create" else step.reason) for step in steps)]
+        return [*apis, *map(_planned, steps)]
 
     def _check(self) -> None:
         blueprint = self._blueprint
@@ -249,3 +250,8 @@ class GceProvisioner:
 
 def _described(resource_type: str, name: str, detail: str) -> CloudResource:
     return CloudResource(KINDS.get(resource_type, resource_type), name, detail)
+
+
+def _planned(step: Step) -> CloudResource:
+    detail = "" if step.verb == "create" else step.reason
+    return replace(_described(*step.key, detail), action=step.verb)

@@ -12,6 +12,8 @@ from moorings_core.component_helpers.node_removal import Placement
 from moorings_core.config.machines_checks import server_count
 from moorings_core.ports.machines import NODE, SERVER
 from moorings_core.ports.provisioning import CloudResource, ClusterSettings
+from moorings_core.swaps.choice import config_of
+from moorings_core.swaps.stored_file import read_file
 from moorings_core.terminal.plans import Method, PlanStep
 from moorings_core.terminal.progress import say, step
 from moorings_core.threads import in_thread
@@ -25,6 +27,7 @@ from .errors import Refused
 from .etcd import lost_members
 from .host_checks import packages_for
 from .hosts import Host, Target, servers_of
+from .infrastructure_steps import access_steps, resource_step
 from .inventory import Entry, read_inventory
 from .nodes import NodeInstaller, entry_of, read_nodes, require_free_names
 from .pools import Launch, PoolPlan, labels_of_pool
@@ -87,7 +90,10 @@ class Growth:
     async def plan(self) -> list[PlanStep]:
         """Return what `run` will do. Raises ApiError."""
         config = self._session.config
-        steps = [PlanStep(f"{item.kind} {item.name}", item.detail, Method.CREATE) for item in self._infrastructure]
+        steps = list(map(resource_step, self._infrastructure))
+        if steps and self.client:
+            stored = config_of(await read_file(self.client))
+            steps += access_steps(stored.machines.allow_from, config.machines.allow_from)
         steps += map(_launch_step, self.pools.launches)
         for host in lost_members(servers_of(self.hosts)) if has_own_etcd(config) else ():
             steps.append(PlanStep(f"host {host.name}", "replace its member of etcd, which has no data", Method.CREATE))
