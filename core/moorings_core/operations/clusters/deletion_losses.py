@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 
@@ -13,8 +14,8 @@ from moorings_core.client.resources import NAMESPACES, PERSISTENT_VOLUME_CLAIMS,
 from moorings_core.operations.admin_client import connected
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.losses import Loss, LossKind, ObjectName
-from moorings_core.ports.objects import uid_of
+from moorings_core.ports.losses import Forecast, Loss, LossKind, ObjectName
+from moorings_core.ports.objects import Key, Object, key_of, uid_of
 from moorings_core.terminal.plans import Method, PlanStep
 
 API_SECONDS = 5.0
@@ -29,21 +30,31 @@ async def objects_step(kubeconfig: Path, uid: str, *, deletes_data: bool, delete
     losses = [Loss(LossKind.FUNCTION, "all workloads")]
     try:
         async with asyncio.timeout(API_SECONDS):
-            losses += await connected(kubeconfig, partial(_losses, uid=uid, deletes_data=deletes_data, deletes_machines=deletes_machines))
+            found = await connected(kubeconfig, partial(_forecast, uid=uid, deletes_data=deletes_data, deletes_machines=deletes_machines))
+        losses += found.losses
+        notes += found.notes
     except (MooringsError, OSError):
         notes.append("Services and claims are not named, because the API does not answer this machine")
     return PlanStep("objects", f"of the cluster {uid}", Method.DELETE, losses=losses, notes=notes)
 
 
-async def _losses(client: Client, *, uid: str, deletes_data: bool, deletes_machines: bool) -> list[Loss]:
+async def _forecast(client: Client, *, uid: str, deletes_data: bool, deletes_machines: bool) -> Forecast:
     if uid_of(await client.get(NAMESPACES, "kube-system")) != uid:
         raise MooringsError("the kubeconfig leads to another cluster")
-    claims: list[ObjectName] = []
+    claims = await all_of(client, PERSISTENT_VOLUME_CLAIMS)
+    lost: list[ObjectName] = []
     if deletes_data:
-        claims = [ObjectName.of("PersistentVolumeClaim", claim) for claim in await all_of(client, PERSISTENT_VOLUME_CLAIMS)]
+        lost = [ObjectName.of("PersistentVolumeClaim", claim) for claim in claims]
     elif deletes_machines:
         placement = await read_placement(client)
-        claims = placement.data_on(placement.nodes)
+        lost = placement.data_on(placement.nodes)
     services = [ObjectName.of("Service", service) for service in await all_of(client, SERVICES) if ingress_of(service)]
-    losses = [Loss(LossKind.ADDRESS, "the addresses of", services), Loss(LossKind.DATA, "the data of", claims)]
-    return [loss for loss in losses if loss.objects]
+    losses = [Loss(LossKind.ADDRESS, "the addresses of", services), Loss(LossKind.DATA, "the data of", lost)]
+    return Forecast([loss for loss in losses if loss.objects], notes=_kept_volumes(claims, lost))
+
+
+def _kept_volumes(claims: Sequence[Object], lost: Sequence[ObjectName]) -> list[str]:
+    """Disks are named after their volumes, and only the API knows the claim of each."""
+    lost_claims = {Key(name.namespace, name.name) for name in lost if name.kind == "PersistentVolumeClaim"}
+    volumes = {key_of(claim): claim["spec"].get("volumeName") for claim in claims}
+    return [f"the volume of {key} is {volume}" for key, volume in volumes.items() if volume and key not in lost_claims]
