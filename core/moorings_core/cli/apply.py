@@ -41,7 +41,7 @@ FILE = click.option("-f", "--file", "file", type=ClusterFile(), required=True, h
 @NO_WAIT
 @click.option("--restart/--no-restart", default=True, help="restart servers and agents now, or leave the restarts to a later apply")
 @BUNDLES
-@timeout_option(60.0, "timeout of each swap and each restart; volumes may take longer to move")
+@timeout_option(60.0, f"timeout of each swap and restart; volumes may take longer to move, and `machines` get at least {MACHINE_SECONDS}s")
 def apply(
     file: Path,
     cluster: ChosenCluster,

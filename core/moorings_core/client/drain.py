@@ -15,7 +15,7 @@ from moorings_core.component_helpers.node_removal import MIRROR as MIRROR
 from moorings_core.component_helpers.node_removal import Placement, is_evictable, pinned_values
 from moorings_core.component_helpers.workload_health import owner_of
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import ApiError, Conflict, MooringsError, NotFound, TooManyRequests
+from moorings_core.ports.errors import ApiError, Conflict, Forbidden, MooringsError, NotFound, TooManyRequests
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Key, Object, key_of, name_of, uid_of
 
@@ -23,7 +23,7 @@ from .drain_health import forget_baseline, note_baseline
 from .health import HealthCheck, Unhealthy
 from .last_replicas import WAITS, LastReplicas
 from .paging import all_of
-from .resources import NODES, PERSISTENT_VOLUMES, PODS, VOLUME_SNAPSHOT_CONTENTS
+from .resources import NODES, PERSISTENT_VOLUMES, POD_DISRUPTION_BUDGETS, PODS, VOLUME_SNAPSHOT_CONTENTS
 
 POLL_SECONDS = 0.2
 
@@ -111,8 +111,11 @@ async def read_placement(client: Client, names: Collection[str] = ()) -> Placeme
     """Read where pods and volumes are. names: of machines that may still have data, although their Node is deleted."""
     deleted: list[Object] = [{"metadata": {"name": name}, "spec": {}} for name in names]
     nodes = [*deleted, *await all_of(client, NODES)]
+    budgets: Sequence[Object] = ()
+    with suppress(Forbidden):  # they only add a note, and evictions obey them anyway
+        budgets = await all_of(client, POD_DISRUPTION_BUDGETS)
     return Placement(
-        nodes, await all_of(client, PODS), await all_of(client, PERSISTENT_VOLUMES), await all_of(client, VOLUME_SNAPSHOT_CONTENTS)
+        nodes, await all_of(client, PODS), await all_of(client, PERSISTENT_VOLUMES), await all_of(client, VOLUME_SNAPSHOT_CONTENTS), budgets
     )
 
 
@@ -139,7 +142,7 @@ async def evict(
                         continue
                     if name not in evicted and (reason := await _refused(client, pod)):
                         if report and reasons[name] != reason:
-                            report(f"  {name} stays for now: {reason}")
+                            report(f"  {name} stays for now, and the drain waits up to {timeout:g}s: {reason}")
                         reasons[name] = reason
                         continue
                     evicted.add(name)

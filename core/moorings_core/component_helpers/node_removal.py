@@ -9,8 +9,9 @@ import json
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
-from moorings_core.ports.losses import Loss, LossKind, ObjectName, Waiver
+from moorings_core.ports.losses import Loss, LossKind, ObjectName, Waiver, enumeration
 from moorings_core.ports.objects import Key, Object, annotation_of, annotations_of, is_deleting, key_of, labels_of, name_of
+from moorings_core.scheme.selectors import from_label_selector
 
 from . import pod_references
 from .conditions import is_ready
@@ -35,8 +36,14 @@ class Placement:
     """Where a cluster's pods and volumes are."""
 
     def __init__(
-        self, nodes: Iterable[Object], pods: Iterable[Object], volumes: Iterable[Object], snapshot_contents: Iterable[Object] = ()
+        self,
+        nodes: Iterable[Object],
+        pods: Iterable[Object],
+        volumes: Iterable[Object],
+        snapshot_contents: Iterable[Object] = (),
+        budgets: Iterable[Object] = (),
     ) -> None:
+        self._spent_budgets = [budget for budget in budgets if not budget.get("status", {}).get("disruptionsAllowed")]
         self.nodes = {name_of(node): node for node in nodes}
         self._arrivals: list[Object] = []
         self._pods: dict[str, list[Object]] = defaultdict(list)
@@ -77,6 +84,18 @@ class Placement:
         """Return the claims, volumes and snapshots whose data is on the disks of some nodes."""
         return [stored for name in names for stored in self._local.get(name, ())]
 
+    def budget_notes(self, leaving: Iterable[str]) -> list[str]:
+        """Name the PodDisruptionBudgets that would hold up a drain now. That is no refusal, because they may recover meanwhile."""
+        labels_by_namespace = defaultdict(list)
+        for pod in filter(is_ready, self.pods_on(leaving)):
+            labels_by_namespace[key_of(pod).namespace].append(labels_of(pod))
+        names = []
+        for budget in self._spent_budgets:
+            selector = from_label_selector(budget["spec"].get("selector"))
+            if any(map(selector.matches, labels_by_namespace[key_of(budget).namespace])):
+                names.append(str(key_of(budget)))
+        return [f"the drain waits for PodDisruptionBudgets that allow no eviction now: {enumeration(names)}"] if names else []
+
     def relabelling_losses(self, name: str, labels: Mapping[str, str | None], taints: Sequence[Object] = ()) -> list[Loss]:
         """Return the pods that a node no longer admits with other labels, where None removes one, and with further taints."""
         if name not in self.nodes:
@@ -87,7 +106,11 @@ class Placement:
         evicting = [taint for taint in taints if taint["effect"] == "NoExecute"]
         evicted = [pod for pod in pods if not all(map(Tolerations(pod["spec"].get("tolerations") or ()).cover, evicting))]
         unfit = [ObjectName.of("Pod", pod) for pod in pods]
-        losses = [Loss(LossKind.NODE, f"{name} as a node for new pods like", unfit), *self._of_evictions(evicted, self._staying([name]))]
+        advice = "a NoExecute taint also evicts the running ones that don't tolerate it" if evicted else ""
+        losses = [
+            Loss(LossKind.NODE, f"{name} as a node for new pods like", unfit, advice),
+            *self._of_evictions(evicted, self._staying([name])),
+        ]
         return [loss for loss in losses if loss.objects]
 
     def losses(self, leaving: Collection[str], also_leaving: Collection[str] = ()) -> list[Loss]:

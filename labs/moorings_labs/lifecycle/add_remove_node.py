@@ -87,7 +87,8 @@ def plan_removal(lab: Lab, node: str, placement: Placement, staying: Sequence[La
         own.append(Loss(LossKind.DATA, f"the Ceph of lab {lab.state.name}, with the data of its volumes", waiver=Waiver.ALLOW_DATA_LOSS))
     if ports := [ObjectName("Port", "", published_ports.written(port)) for port in plan.node.ports]:
         own.append(Loss(LossKind.ADDRESS, "the published ports", ports))
-    planned = node_removal.removal_step(node, [*own, *placement.losses([node], leaving)], waivers, f"its disk {plan.root}")
+    planned = node_removal.removal_step(node, placement, leaving, waivers, f"its disk {plan.root}")
+    planned = replace(planned, losses=[*planned.losses, *own])
     return replace(planned, error=LabError) if any(loss.waiver for loss in own) else planned
 
 

@@ -1,6 +1,7 @@
 """The life of a cluster on an empty platform, from the client outside, with the shipped files and only the documented rights."""
 
 import json
+import re
 
 import pytest
 import yaml
@@ -135,8 +136,8 @@ def test_the_plan_of_a_pool_spares_a_disk_and_names_a_changed_type(make_lab, tmp
     main = {"name": "main", "roles": ["server", "node"], "zones": ["europe-west4-a"]}
     web = {"name": "web", "count": 2, "zones": ["europe-west4-a", "europe-west4-b"]}
 
-    def write(*pools):
-        file.write_text(yaml.safe_dump(tree | {"machines": tree["machines"] | {"pools": list(pools)}}))
+    def write(*pools, **fields):
+        file.write_text(yaml.safe_dump(tree | {"machines": tree["machines"] | {"pools": list(pools), **fields}}))
 
     def attempt(*words):
         return cluster.lab.client("moorings", *words, "-f", str(file), check=False)
@@ -151,16 +152,19 @@ def test_the_plan_of_a_pool_spares_a_disk_and_names_a_changed_type(make_lab, tmp
     cluster.kubectl("uncordon", "shop-main-1", "shop-web-1")
     assert cluster.moorings("diff").stdout == ""
 
-    write(main | {"type": "e2-standard-4"})
+    write(main | {"type": "e2-standard-4"}, allowFrom=["198.51.100.0/24"])
     for result in (attempt("diff"), attempt("apply")):
         assert result.returncode == 1
         assert "default/data-diary-0 (shop-web-2 in zone europe-west4-b). --allow-stranding" in result.stdout
         assert "shop-main-1 keeps the type e2-standard-2" in result.stdout
+        assert "you lose: access to SSH and the API from all or part of 203.0.113.0/24" in result.stdout
+        assert re.search(r"firewall rule moorings-shop-ssh +sourceRanges differs +live", result.stdout)
 
     write(main, web | {"count": 1})
-    assert "you lose: the machines shop-web-1" in cluster.moorings("apply").stdout
+    assert "you lose: the machine shop-web-1" in cluster.moorings("apply").stdout
     assert cluster.ready_nodes() == {"shop-main-1": True, "shop-web-2": True}
     assert cluster.diary() == ["shop-web-2"]
     assert "2 of 2 Ready" in attempt("cluster", "status").stdout
     assert cluster.moorings("diff").stdout == ""
     assert "the data of default/data-diary-0" in cluster.moorings("cluster", "delete", "--delete-data", "--dry-run").stdout
+    assert re.search(r"(?s)default/data-diary-0 is (pvc-\S+).*disk \1 ", cluster.moorings("cluster", "delete", "--dry-run").stdout)

@@ -64,3 +64,14 @@ def test_a_second_drain_spares_the_replica_that_the_first_has_left():
     assert losses(node="a1", ready=False) == [(Waiver.ALLOW_STRANDING, "default/web-0")]
     assert not losses(node="a1", ready=True)
     assert not losses(node="down", ready=False)
+
+
+def test_only_a_spent_budget_of_a_leaving_pod_is_named():
+    def budget(name, app="orders", namespace="default", allowed=0):
+        spec = {"selector": {"matchLabels": {"app": app}}}
+        return {"metadata": {"name": name, "namespace": namespace}, "spec": spec, "status": {"disruptionsAllowed": allowed}}
+
+    budgets = [budget("spent"), budget("open", allowed=1), budget("web", app="web"), budget("far", namespace="other")]
+    placement = Placement(NODES, [pod("orders-0", node="b1", labels={"app": "orders"}, ready=True)], (), budgets=budgets)
+    assert placement.budget_notes(["b1"]) == ["the drain waits for PodDisruptionBudgets that allow no eviction now: default/spent"]
+    assert not placement.budget_notes(["a1"])

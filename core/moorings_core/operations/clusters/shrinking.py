@@ -53,13 +53,17 @@ class Shrinking:
             if name in machines:
                 by_pool[machines[name].pool].append(name)
             else:
-                steps.append(node_removal.removal_step(name, placement.losses([name], self.names), self._session.options.waivers))
+                steps.append(node_removal.removal_step(name, placement, self.names, self._session.options.waivers))
         for pool, names in by_pool.items():
-            deleted = Loss(LossKind.NODE, "the machines", [ObjectName("Node", "", name) for name in names])
+            subject = "the machines" if len(names) > 1 else "the machine"
+            deleted = Loss(LossKind.NODE, subject, [ObjectName("Node", "", name) for name in names])
             losses = [deleted, *placement.losses(names, self.names)]
             change = f"{sizes[pool]} -> {sizes[pool] - len(names)} machines"
             waivers = self._session.options.waivers
-            steps.append(PlanStep(f"pool {pool}", change, Method.DRAIN, losses=losses, waivers=waivers, error=drain.DrainRefused))
+            notes = placement.budget_notes(names)
+            steps.append(
+                PlanStep(f"pool {pool}", change, Method.DRAIN, losses=losses, notes=notes, waivers=waivers, error=drain.DrainRefused)
+            )
         return steps
 
     async def run(self) -> None:

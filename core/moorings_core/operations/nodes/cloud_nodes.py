@@ -18,6 +18,7 @@ from moorings_core.client import drain, kubeconfig
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import CONFIG_MAPS, NAMESPACES, NODES
 from moorings_core.component_helpers.node_conditions import takes_pods
+from moorings_core.component_helpers.node_removal import Placement
 from moorings_core.config import backends, cluster_map, load_text
 from moorings_core.pki.authority import Authority
 from moorings_core.pki.node_credentials import NodeCredentials
@@ -105,8 +106,9 @@ async def remove(
             )
         if not machine:
             say(f"this cluster has no node or machine {name}")
-        expected = (await drain.read_placement(cluster.client, [name])).losses([name]) if node else []
-        removal = node_removal.removal_step(name, expected, waivers, f"{machine} and the disk that `node add` created" if machine else "")
+        placement = await drain.read_placement(cluster.client, [name]) if node else Placement((), (), ())
+        disk = f"{machine} and the disk that `node add` created" if machine else ""
+        removal = node_removal.removal_step(name, placement, [name], waivers, disk)
         if not review.accepts(Plan(f"the cluster in {data}", [removal])):
             return
         if node is not None:

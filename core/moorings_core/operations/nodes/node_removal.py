@@ -10,6 +10,7 @@ from moorings_core.client.drain import POLL_SECONDS, DrainRefused
 from moorings_core.client.drain_health import noted_baseline
 from moorings_core.client.health import HealthCheck
 from moorings_core.client.resources import NODES
+from moorings_core.component_helpers.node_removal import Placement
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
 from moorings_core.ports.losses import Loss, LossKind, ObjectName, Waiver
@@ -27,10 +28,12 @@ class NodeTimeout(MooringsError):
     exit_code = 3
 
 
-def removal_step(name: str, losses: Sequence[Loss], waivers: Collection[Waiver], disk: str = "") -> PlanStep:
-    """Return the step that drains and removes a node. disk: what is deleted with it. Pure."""
+def removal_step(name: str, placement: Placement, leaving: Collection[str], waivers: Collection[Waiver], disk: str = "") -> PlanStep:
+    """Return the step that drains and removes a node. leaving: all nodes that go; disk: what is deleted with this one. Pure."""
     node = Loss(LossKind.NODE, "the node", [ObjectName("Node", "", name, f"with {disk}" if disk else "")])
-    return PlanStep(f"node {name}", "remove", Method.DRAIN, losses=[node, *losses], waivers=waivers, error=DrainRefused)
+    losses = [node, *placement.losses([name], leaving)]
+    notes = placement.budget_notes([name])
+    return PlanStep(f"node {name}", "remove", Method.DRAIN, losses=losses, notes=notes, waivers=waivers, error=DrainRefused)
 
 
 @asynccontextmanager
