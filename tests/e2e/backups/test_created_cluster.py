@@ -20,7 +20,7 @@ def test_nodes_get_the_named_restic_once_and_lose_it_with_the_cluster(tmp_path):
     machines = {"hosts": [{"address": "host-1", "roles": ["server", "node"]}], "restic": str(release)}
     with metal(1) as hosts:
         hosts.write("/root/metal.yaml", yaml.safe_dump({"kubelet": KUBELET, "machines": machines}))
-        assert "copy restic to host-1" in hosts.moorings("cluster create --no-check")
+        assert "host host-1  copy restic" in hosts.moorings("cluster create --no-check")
         assert "restic" not in hosts.moorings("apply")
 
         hosts.write("/root/data.yaml", f"{claim('data')}\n---\n{pod('data', 'data')}", host="host-1")
