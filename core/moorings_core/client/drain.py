@@ -7,8 +7,8 @@ PodDisruptionBudget are answered with 429 and tried again).
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Collection, Sequence
-from contextlib import suppress
+from collections.abc import AsyncIterator, Callable, Collection, Sequence
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 
 from moorings_core.component_helpers.node_removal import MIRROR as MIRROR
@@ -16,7 +16,7 @@ from moorings_core.component_helpers.node_removal import Placement, is_evictable
 from moorings_core.component_helpers.workload_health import owner_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Conflict, Forbidden, MooringsError, NotFound, TooManyRequests
-from moorings_core.ports.losses import Waiver
+from moorings_core.ports.losses import Loss, Waiver
 from moorings_core.ports.objects import Key, Object, key_of, name_of, uid_of
 
 from .drain_health import forget_baseline, note_baseline
@@ -73,38 +73,82 @@ async def drain(
     waivers = frozenset(Waiver) if force else waivers
     placement = await read_placement(client, [node])
     losses = placement.losses([node])
-    if refusals := [loss.refusal for loss in losses if not loss.is_allowed(waivers)]:
-        raise DrainRefused(f"{node} was not removed: {'; '.join(refusals)}")
+    eviction = _Eviction(client, node, losses, waivers, f"{node} was not removed")
+    await eviction.accept_losses()
     lines = [f"lost: {loss}" for loss in losses]
-    if Waiver.SKIP_HEALTH_CHECK in waivers or Waiver.ALLOW_STRANDING in waivers:
-        await forget_baseline(client, node)
     cordoned = await cordon(client, node)
     if not running:
         return lines
-    doomed = {Key(name.namespace, name.name) for loss in losses if loss.waiver for name in loss.objects if name.kind == "Pod"}
-    pods = placement.pods_on([node])
-    is_checked = Waiver.SKIP_HEALTH_CHECK not in waivers
-    spares_replicas = is_checked and Waiver.IGNORE_BUDGETS not in waivers
-    last = LastReplicas(client, (pod for pod in pods if key_of(pod) not in doomed), node_returns=False) if spares_replicas else None
-    health = HealthCheck(client, timeout, waivers, report or (lambda line: None))
     try:
-        if is_checked:
-            health.baseline = await note_baseline(client, node, doomed)
-        kept = await evict(client, pods, timeout, report, last)
-        if kept and Waiver.IGNORE_BUDGETS not in waivers:
-            reasons = "; ".join(f"{name}: {reason}" for name, reason in kept.items())
-            advice = f"{Waiver.IGNORE_BUDGETS.flag} removes it anyway"
-            raise DrainRefused(f"{node} was not removed, because it still has pods after {timeout:g}s: {reasons}. {advice}")
-        if is_checked:  # otherwise nothing waits for their replacements
-            await _delete(client, [pod for pod in pods if pod_name(pod) in kept])
-        await health.confirm("its drain", without_nodes=[node], restarts_pods=True)
-    except BaseException as error:
+        kept = await eviction.run(placement.pods_on([node]), timeout, report, without_nodes=[node])
+    except BaseException:
         if cordoned:
             await uncordon(client, node)
-        if isinstance(error, Unhealthy):
-            raise DrainRefused(f"{node} was not removed: {error}") from None
         raise
     return [*lines, *(f"pod {name} was lost with its node: {reason}" for name, reason in kept.items())]
+
+
+@asynccontextmanager
+async def drained_for_taints(
+    client: Client, node: str, taints: Sequence[Object], timeout: float, report: Callable[[str], None], waivers: Collection[Waiver]
+) -> AsyncIterator[None]:
+    """Evict the pods that don't tolerate some taints, before a block that sets them. Raises DrainRefused.
+
+    A NoExecute taint would delete them all at once, whatever their budgets say. Source: Kubernetes, pkg/controller/tainteviction.
+    """
+    placement = await read_placement(client)
+    eviction = _Eviction(client, node, placement.relabelling_losses(node, {}, taints), waivers, f"{node} was not tainted")
+    await eviction.accept_losses()
+    cordoned = await cordon(client, node)
+    try:
+        await eviction.run(placement.pods_evicted_by(node, taints), timeout, report)
+        await forget_baseline(client, node)
+        yield
+    finally:
+        if cordoned:
+            await uncordon(client, node)
+
+
+@dataclass(frozen=True, slots=True)
+class _Eviction:
+    """Moves pods off a node. Both methods raise DrainRefused, whose message begins with `outcome`."""
+
+    client: Client
+    node: str
+    losses: Sequence[Loss]
+    waivers: Collection[Waiver]
+    outcome: str
+
+    async def accept_losses(self) -> None:
+        if refusals := [loss.refusal for loss in self.losses if not loss.is_allowed(self.waivers)]:
+            raise DrainRefused(f"{self.outcome}: {'; '.join(refusals)}")
+        if Waiver.SKIP_HEALTH_CHECK in self.waivers or Waiver.ALLOW_STRANDING in self.waivers:
+            await forget_baseline(self.client, self.node)
+
+    async def run(
+        self, pods: Sequence[Object], timeout: float, report: Callable[[str], None] | None, without_nodes: Collection[str] = ()
+    ) -> dict[str, str]:
+        """Return the pods that could not be evicted in time, with the reasons."""
+        client = self.client
+        doomed = {Key(name.namespace, name.name) for loss in self.losses if loss.waiver for name in loss.objects if name.kind == "Pod"}
+        is_checked = Waiver.SKIP_HEALTH_CHECK not in self.waivers
+        spares_replicas = is_checked and Waiver.IGNORE_BUDGETS not in self.waivers
+        last = LastReplicas(client, (pod for pod in pods if key_of(pod) not in doomed), node_returns=False) if spares_replicas else None
+        health = HealthCheck(client, timeout, self.waivers, report or (lambda line: None))
+        try:
+            if is_checked:
+                health.baseline = await note_baseline(client, self.node, doomed)
+            kept = await evict(client, pods, timeout, report, last)
+            if kept and Waiver.IGNORE_BUDGETS not in self.waivers:
+                reasons = "; ".join(f"{name}: {reason}" for name, reason in kept.items())
+                advice = f"{Waiver.IGNORE_BUDGETS.flag} removes them anyway"
+                raise DrainRefused(f"{self.outcome}, because it still has pods after {timeout:g}s: {reasons}. {advice}")
+            if is_checked:  # otherwise nothing waits for their replacements
+                await _delete(client, [pod for pod in pods if pod_name(pod) in kept])
+            await health.confirm("its drain", without_nodes, restarts_pods=True)
+        except Unhealthy as error:
+            raise DrainRefused(f"{self.outcome}: {error}") from None
+        return kept
 
 
 async def read_placement(client: Client, names: Collection[str] = ()) -> Placement:

@@ -80,6 +80,12 @@ class Placement:
         """Return the pods that a drain of some nodes evicts."""
         return [pod for name in names for pod in self._pods.get(name, ())]
 
+    def pods_evicted_by(self, name: str, taints: Sequence[Object]) -> list[Object]:
+        """Return the pods that have to leave a node when it gets some taints."""
+        evicting = [taint for taint in taints if taint["effect"] == "NoExecute"]
+        pods = filter(_is_live, self.pods_on([name]))
+        return [pod for pod in pods if not all(map(Tolerations(pod["spec"].get("tolerations") or ()).cover, evicting))]
+
     def data_on(self, names: Iterable[str]) -> list[ObjectName]:
         """Return the claims, volumes and snapshots whose data is on the disks of some nodes."""
         return [stored for name in names for stored in self._local.get(name, ())]
@@ -103,8 +109,7 @@ class Placement:
         merged = {key: value for key, value in {**labels_of(self.nodes[name]), **labels}.items() if value is not None}
         changed = {"metadata": {"name": name, "labels": merged}, "spec": {"taints": taints}}
         pods = [pod for pod in self.pods_on([name]) if _is_live(pod) and not _admits(changed, pod, ())]
-        evicting = [taint for taint in taints if taint["effect"] == "NoExecute"]
-        evicted = [pod for pod in pods if not all(map(Tolerations(pod["spec"].get("tolerations") or ()).cover, evicting))]
+        evicted = self.pods_evicted_by(name, taints)
         unfit = [ObjectName.of("Pod", pod) for pod in pods]
         advice = "a NoExecute taint also evicts the running ones that don't tolerate it" if evicted else ""
         losses = [

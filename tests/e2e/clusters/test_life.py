@@ -76,6 +76,23 @@ def test_apply_adds_a_host_and_follows_its_labels_and_taints(hosts):
     assert not node["spec"].get("taints")
 
 
+def test_a_taint_that_evicts_drains_the_node_first(hosts):
+    describe(hosts, SERVER, WORKER | {"taints": []})
+    hosts.moorings("apply")
+    hosts.kubectl("cordon host-1")
+    hosts.kubectl(f"create deployment web --image={DEMO} --replicas=2 -- sh -c 'trap exit TERM; sleep 3600 & wait'")
+    hosts.kubectl("rollout status deployment/web --timeout=120s")
+    hosts.kubectl("uncordon host-1")
+    describe(hosts, SERVER, WORKER | {"taints": ["a=b:NoExecute"]})
+    assert re.search(r"node worker +update .* drain", hosts.moorings("apply"))
+    pods = hosts.items("pods").values()
+    assert [(pod["spec"]["nodeName"], pod["status"]["containerStatuses"][0]["ready"]) for pod in pods] == [("host-1", True)] * 2
+    spec = hosts.items("nodes")["worker"]["spec"]
+    assert not spec.get("unschedulable")
+    assert [taint["key"] for taint in spec["taints"] if taint["effect"] == "NoExecute"] == ["a"]
+    hosts.kubectl("delete deployment web --cascade=foreground")
+
+
 def test_an_upgrade_stops_at_the_first_failed_check_and_can_go_back(hosts, tmp_path):
     grow(hosts)
     first = current(hosts, "host-1")

@@ -141,7 +141,8 @@ class Growth:
         taints = [parse_taint(taint) for taint in host.target.taints if taint not in previous.taints]
         losses = placement.relabelling_losses(host.name, labels, taints)
         waivers = self._session.options.waivers
-        return PlanStep(f"node {host.name}", "update its labels, taints or address", Method.LIVE, losses=losses, waivers=waivers)
+        method = Method.DRAIN if placement.pods_evicted_by(host.name, taints) else Method.LIVE
+        return PlanStep(f"node {host.name}", "update its labels, taints or address", method, losses=losses, waivers=waivers)
 
     async def _choose_surplus(self, cloud: CloudMachines, survey: Survey) -> Survey:
         """Choose again which machines go, now that the cluster says what runs on them. Return the survey of those that stay."""
@@ -170,7 +171,7 @@ class Growth:
         if self.api is None or self.client is None:
             self.api, self.client = await session.open_api(servers[0])
         self.api.write(session.files.kubeconfig, self.api.url)
-        await NodeInstaller(self.client, session.config, self.hosts, session.options.timeout).run()
+        await NodeInstaller(self.client, session.config, self.hosts, session.options.timeout).run(session.options.waivers)
         if len({(host.facts.platform, host.facts.current) for host in self.hosts}) > len({host.facts.platform for host in self.hosts}):
             say(f"warning: the hosts run different releases; `moorings cluster upgrade -f {session.file.path}` brings all to this one")
         return self.api, self.client

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 
 from moorings_core.addresses import url_host
 from moorings_core.api.admission.node_restriction.plugin import is_reserved_label
+from moorings_core.client.drain import drained_for_taints
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NODES
 from moorings_core.component_helpers.node_conditions import is_ready, takes_pods
@@ -18,8 +19,10 @@ from moorings_core.operations.nodes import join_tokens, node_removal
 from moorings_core.ports.cloud import UNINITIALIZED
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import Conflict
+from moorings_core.ports.losses import Waiver
 from moorings_core.ports.machines import POOL_LABEL
 from moorings_core.ports.objects import Object
+from moorings_core.terminal.progress import say
 from moorings_core.values.taints import parse_taint
 
 from . import scripts
@@ -76,7 +79,7 @@ class NodeInstaller:
         self._nodes: dict[str, Object] = {}
         self._inventory: dict[str, Entry] = {}
 
-    async def run(self) -> None:
+    async def run(self, waivers: Collection[Waiver] = ()) -> None:
         """Install the agents that are missing or have other settings. Raises MooringsError."""
         self._nodes = await read_nodes(self._client)
         self._inventory = await read_inventory(self._client)
@@ -85,11 +88,24 @@ class NodeInstaller:
         new = {host.name: Entry(host.target.address, host.target.pool, {}, []) for host in self._hosts if host.name not in self._inventory}
         await update_inventory(self._client, new)
         pending = [host for host in self._hosts if not self._is_settled(host)]
-        await for_all("starting nodes", by_name(pending), self._converge)
+        await for_all("starting nodes", by_name(host for host in pending if not self._evicting_taints(host)), self._converge)
+        for host in filter(self._evicting_taints, pending):  # last, because the other nodes may have to take their pods
+            say(f"draining {host.name} for its new taints")
+            async with drained_for_taints(self._client, host.name, self._evicting_taints(host), self._seconds, say, waivers):
+                await for_all("tainting nodes", by_name([host]), self._converge)
         for token in await join_tokens.list_tokens(self._client):
             if token.node in by_name(self._hosts):
                 with suppress(join_tokens.NoSuchToken):  # it has expired meanwhile
                     await join_tokens.delete(self._client, token.identity, dry_run=False)
+
+    def _evicting_taints(self, host: Host) -> list[Object]:
+        """Only a node that runs can be drained."""
+        node = self._nodes.get(host.name)
+        if node is None or not is_ready(node):
+            return []
+        present = {(taint["key"], taint.get("value", ""), taint["effect"]) for taint in node["spec"].get("taints") or ()}
+        evicting = [taint for taint in map(parse_taint, host.target.taints) if taint["effect"] == "NoExecute"]
+        return [taint for taint in evicting if (taint["key"], taint.get("value", ""), taint["effect"]) not in present]
 
     def _is_settled(self, host: Host) -> bool:
         has_entry = self._inventory.get(host.name) == entry_of(host.target)
