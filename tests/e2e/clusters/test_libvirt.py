@@ -131,7 +131,7 @@ def test_a_cluster_is_created_on_a_new_machine_started_again_and_deleted(hypervi
 
     hypervisor.libvirtd.connection.lookupByName(MACHINE).destroy()  # a power cut
     output, progress = hypervisor.run("moorings", *create)
-    assert f"start the machine {MACHINE}" in progress
+    assert f"machine {MACHINE}  start " in progress
     assert [name for name in CHECKS if f"  {name}: ok" not in progress] == []
     assert output.strip() == kubeconfig
     assert hypervisor.inventory() == created
