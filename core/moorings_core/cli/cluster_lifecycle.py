@@ -105,10 +105,12 @@ def upgrade(
 @FILE
 @with_review
 @click.option("--delete-data", is_flag=True, allow_from_autoenv=False, help="also delete the volumes on hosts and the disks in the cloud")
-def delete(file: Path, review: Review, delete_data: bool) -> None:
+@with_waivers(Waiver.ALLOW_DATA_LOSS)
+def delete(file: Path, review: Review, delete_data: bool, waivers: frozenset[Waiver]) -> None:
     """Delete a cluster. In a cloud it deletes the machines and the network; on your hosts it uninstalls moorings.
 
-    It asks for confirmation, and keeps volumes unless you pass --delete-data.
+    It asks for confirmation, and keeps volumes unless you pass --delete-data. In a cloud, volumes on the machines' own disks can't be
+    kept, so it stops for them unless you pass --allow-data-loss.
 
     Example: moorings cluster delete -f gce.yaml
     """
@@ -122,7 +124,7 @@ def delete(file: Path, review: Review, delete_data: bool) -> None:
             _ask_for_name(cluster.config.name)
 
     with ended_by_signals():
-        asyncio.run(deletion.delete(cluster, review, confirm, delete_data=delete_data))
+        asyncio.run(deletion.delete(cluster, review, confirm, delete_data=delete_data, waivers=waivers))
 
 
 @click.command()

@@ -34,6 +34,16 @@ spec:
   - metadata: {name: data}
     spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 """
+LOCAL_VOLUME = """
+apiVersion: v1
+kind: PersistentVolume
+metadata: {name: on-boot-disk}
+spec:
+  accessModes: [ReadWriteOnce]
+  capacity: {storage: 1Gi}
+  local: {path: /srv}
+  nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [shop-web-2]}]}]}}
+"""
 
 
 class Rehearsal:
@@ -168,3 +178,12 @@ def test_the_plan_of_a_pool_spares_a_disk_and_names_a_changed_type(make_lab, tmp
     assert cluster.moorings("diff").stdout == ""
     assert "the data of default/data-diary-0" in cluster.moorings("cluster", "delete", "--delete-data", "--dry-run").stdout
     assert re.search(r"(?s)default/data-diary-0 is (pvc-\S+).*disk \1 ", cluster.moorings("cluster", "delete", "--dry-run").stdout)
+
+    (tmp_path / "local.yaml").write_text(LOCAL_VOLUME)
+    cluster.kubectl("apply", "-f", str(tmp_path / "local.yaml"))
+    refused = attempt("cluster", "delete", "--yes")
+    assert refused.returncode == 1
+    assert "the data of on-boot-disk (on shop-web-2). --allow-data-loss" in refused.stderr
+    assert len(cluster.lab.cloud()["instances"]) == 2
+    cluster.moorings("cluster", "delete", "--yes", "--allow-data-loss")
+    assert not cluster.lab.cloud()["instances"]

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
+from dataclasses import replace
 from functools import partial
 
 from moorings_core.operations.swapping import Say
 from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.losses import Waiver
 from moorings_core.ports.machines import SERVER
 from moorings_core.terminal.plan_review import Review
 from moorings_core.terminal.plans import Method, Plan, PlanStep
@@ -33,18 +35,18 @@ DATA_KINDS = ("disk", "volume", "snapshot")
 API_SECONDS = 15.0
 
 
-async def delete(file: ClusterFile, review: Review, confirm: Confirm, *, delete_data: bool) -> None:
+async def delete(file: ClusterFile, review: Review, confirm: Confirm, *, delete_data: bool, waivers: Collection[Waiver] = ()) -> None:
     """Delete a cluster, or what is left of it. delete_data: also its volumes, or its disks in the cloud. Raises MooringsError."""
     async with open_session(file, Options(timeout=API_SECONDS, dry_run=review.dry_run)) as session:
 
         async def proceed(steps: Sequence[PlanStep]) -> bool:
             if steps:
                 kubeconfig = session.files.kubeconfig
-                steps = [
-                    await objects_step(kubeconfig, session.uid, deletes_data=delete_data, deletes_machines=bool(session.cloud)),
-                    *steps,
-                ]
-            review.show(Plan(f"cluster {file.config.name}", steps, unchanged=""))
+                objects = await objects_step(kubeconfig, session.uid, deletes_data=delete_data, deletes_machines=bool(session.cloud))
+                steps = [replace(objects, waivers=waivers), *steps]
+            plan = Plan(f"cluster {file.config.name}", steps, unchanged="")
+            review.show(plan)
+            plan.require_possible("nothing was deleted")
             if steps and not review.dry_run:
                 confirm()
             return not review.dry_run
@@ -59,6 +61,7 @@ async def _delete_in_cloud(session: Session, cloud: CloudMachines, show: Say, pr
     if not cloud.exists:
         await proceed([])
         show(f"the cloud has no cluster {session.config.name}; data disks that an earlier deletion has kept may remain")
+        say("docs/reference/deletion.md says how to delete kept disks")
         for directory in directories_of(session.config.name):
             show(
                 f"but {directory} belongs to a cluster with that name: if it still runs, check the region, the project and your credentials"

@@ -14,7 +14,7 @@ from moorings_core.client.resources import NAMESPACES, PERSISTENT_VOLUME_CLAIMS,
 from moorings_core.operations.admin_client import connected
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.losses import Forecast, Loss, LossKind, ObjectName
+from moorings_core.ports.losses import Forecast, Loss, LossKind, ObjectName, Waiver
 from moorings_core.ports.objects import Key, Object, key_of, uid_of
 from moorings_core.terminal.plans import Method, PlanStep
 
@@ -49,7 +49,8 @@ async def _forecast(client: Client, *, uid: str, deletes_data: bool, deletes_mac
         placement = await read_placement(client)
         lost = placement.data_on(placement.nodes)
     services = [ObjectName.of("Service", service) for service in await all_of(client, SERVICES) if ingress_of(service)]
-    losses = [Loss(LossKind.ADDRESS, "the addresses of", services), Loss(LossKind.DATA, "the data of", lost)]
+    waiver = None if deletes_data else Waiver.ALLOW_DATA_LOSS
+    losses = [Loss(LossKind.ADDRESS, "the addresses of", services), Loss(LossKind.DATA, "the data of", lost, waiver=waiver)]
     return Forecast([loss for loss in losses if loss.objects], notes=_kept_volumes(claims, lost))
 
 
