@@ -6,6 +6,7 @@ import pytest
 
 from moorings_labs.image.image_archive import DEMO
 from tests.installed import install_wheel
+from tests.picky_pod import PICKY_POD
 
 from .metal import metal, wheel_with_startup_code
 
@@ -97,12 +98,22 @@ def test_an_upgrade_stops_at_the_first_failed_check_and_can_go_back(hosts, tmp_p
     grow(hosts)
     first = current(hosts, "host-1")
     untouched = hosts.main_pid("host-2", "agent")
+    hosts.write("/root/picky.yaml", PICKY_POD, host="host-1")
+    hosts.kubectl("apply -f /root/picky.yaml")
+    hosts.kubectl("wait pod/picky --for=condition=Ready --timeout=120s")
     breaking = f"sys.orig_argv[3:4] == ['agent'] and os.system(\"nft '{DROP}'\")"
     hosts.moorings(f"cluster bundle /root/bad --add {wheel_with_startup_code(tmp_path, 'bad', breaking)}")
     output = hosts.moorings("cluster upgrade --bundle /root/bad", code=1)
     assert "the check failed after the upgrade of host-1" in output and "hosts not yet touched: worker" in output
     assert hosts.main_pid("host-2", "agent") == untouched and current(hosts, "host-1") == first
 
+    hosts.kubectl("exec picky -- touch /broken")
+    hosts.kubectl("wait pod/picky --for=condition=Ready=false --timeout=120s")
+    output = hosts.moorings("cluster upgrade --bundle /root/bad --no-check --timeout 60", code=1)
+    assert "not healthy again after the upgrade of host-1: Pod default/picky" in output
+    assert hosts.main_pid("host-2", "agent") == untouched
+
+    hosts.kubectl("delete pod picky")
     hosts.on("host-1", "nft delete table inet bad")
     output = hosts.moorings("cluster upgrade")
     assert "host-1: restarting the agent" in output and "worker: restarting" not in output

@@ -9,6 +9,7 @@ import pytest
 import yaml
 
 from moorings_testing import claim, config_map, deployment, pod
+from tests.picky_pod import PICKY_POD
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
 IMAGE = "moorings.dev/busybox:1"
@@ -130,6 +131,25 @@ def test_a_harmful_setting_reaches_only_the_first_agent(own, tmp_path):
         assert "node-2: restarting" not in result.stderr
     file.write_text(yaml.safe_dump(FILE))
     assert "node-1: back after" in own.moorings("apply", f"-f{file}").stderr
+
+
+def test_a_repeated_apply_waits_for_the_workloads_that_the_first_began_with(own, tmp_path):
+    own.apply(PICKY_POD)
+    own.kubectl("wait", "pod/picky", "--for=condition=Ready", "--timeout=60s")
+    file = tmp_path / "cluster.yaml"
+    file.write_text(yaml.safe_dump(FILE | {"kubelet": {"containerLogMaxSize": "1Mi"}}))
+    command = [sys.executable, "-m", "moorings_core.cli", "apply", f"-f{file}", own.name]
+    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as first:
+        assert any("node-1: restarting" in line for line in first.stderr)
+        first.kill()
+    own.wait_for("the pod's agent", lambda: own.kubectl("exec", "picky", "--", "touch", "/broken"), timeout=60)
+    own.kubectl("wait", "pod/picky", "--for=condition=Ready=false", "--timeout=60s")
+    result = own.moorings("apply", f"-f{file}", "--timeout", "25", check=False, timeout=200)
+    assert result.returncode == 1
+    assert "not healthy again after the restarts of an earlier apply: Pod default/picky" in result.stderr
+    assert "node-2: restarting" not in result.stderr
+    assert "node-2: back after" in own.moorings("apply", f"-f{file}", "--skip-health-check").stderr
+    assert "health-before" not in own.kubectl("get", "configmaps", "-n", "kube-system").stdout
 
 
 def test_a_network_swap_is_refused_if_the_only_peer_is_down(make_lab):

@@ -8,8 +8,10 @@ from tests.unit.swaps.world import swap_world
 
 from moorings_core.client import health
 from moorings_core.client.resources import DEPLOYMENTS, ENDPOINT_SLICES, PERSISTENT_VOLUME_CLAIMS, PODS, SERVICES
+from moorings_core.client.rollout_health import RolloutHealth
 from moorings_core.component_helpers.workload_health import Baseline, probe_seconds
 from moorings_core.operations.status.swap_findings import failed_swaps
+from moorings_core.ports.losses import Waiver
 from moorings_core.swaps import phases
 from moorings_core.swaps.requests import SwapRefused, run_swap
 from moorings_testing import claim, deployment, endpoint_slice, pod, service
@@ -168,3 +170,18 @@ async def test_a_container_that_crashes_soon_after_its_restart_is_not_healthy(wo
         assert not waiting.done()
     await world.client.patch(DEPLOYMENTS, "web", "default", {"spec": {"replicas": 1}})
     await waiting
+
+
+async def test_a_repeated_rollout_waits_for_what_the_first_one_began_with(world):
+    async def missed_after_resuming(*waivers):
+        repeated = RolloutHealth(world.client, "upgrade", 1, waivers, print)
+        await repeated.resume()
+        return await worse(world, repeated.baseline)
+
+    first = RolloutHealth(world.client, "upgrade", 1, (), print)
+    await first.record()
+    await fail(world, "web-n1")
+    assert await missed_after_resuming() == ["Deployment default/web has 1 of 2 pods Ready"]
+    assert not await missed_after_resuming(Waiver.SKIP_HEALTH_CHECK)
+    await first.forget()
+    assert not await missed_after_resuming()

@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
-from moorings_core.client.health import HealthCheck
+from moorings_core.client.rollout_health import RolloutHealth
 from moorings_core.operations import swapping
 from moorings_core.operations.admin_client import connected
 from moorings_core.operations.swapping import Say
@@ -78,7 +78,7 @@ class Execution:
         self._options = options
         self._show = show
         self._restarts = RollingRestart(client, options.timeout, say)
-        self._health = HealthCheck(client, options.timeout, options.waivers, say)
+        self._health = RolloutHealth(client, "apply", options.timeout, options.waivers, say)
 
     def steps(self) -> list[Step]:
         """Return the steps in their order."""
@@ -113,15 +113,16 @@ class Execution:
         processes = await self._restarts.check(self._differences.text)
         # Processes that report nothing are taken to lack what the others lack.
         changed = {step.change.path for step in self._differences.changes} | {path for process in processes for path in process.outdated}
+        await self._confirm_earlier_restarts(processes)
         if not any(is_within(path, SIMULATION) for path in changed):  # these remove nodes and fail pods on purpose
             await self._health.record()
-        await self._confirm_earlier_restarts(processes)
         left: list[Process] = []
         for process in sorted(processes, key=lambda process: process.id != unsettled):  # one that may be broken is repaired first
             # The node may have been switched off or restarted while others had their turn.
             present = await find_process(self._client, process.id) if process.outdated else process
             if present is not None and not await self._restart(present, changed):
                 left.append(present)
+        await self._health.forget()
         for method, advice in ON_HOSTS.items():
             if titles := [process.title for process in left if process.is_server is (method is ApplyMethod.SERVER)]:
                 self._show(f"left to you: {advice}: {', '.join(titles)}")
@@ -136,6 +137,8 @@ class Execution:
         for process in processes:
             if process.report and process.report.problems and not process.outdated:
                 await self._confirm(process, shared | {name for name in process.troubles if f"{name}: " not in process.report.problems})
+        await self._health.resume()
+        await self._health.confirm("the restarts of an earlier apply")
 
     async def _confirm(self, process: Process, earlier_troubles: Collection[str]) -> None:
         if Waiver.SKIP_HEALTH_CHECK not in self._options.waivers:

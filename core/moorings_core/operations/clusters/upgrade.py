@@ -10,11 +10,11 @@ import shlex
 from collections.abc import Sequence
 from functools import partial
 
-from moorings_core.client.health import HealthCheck
 from moorings_core.client.http import HttpClient
+from moorings_core.client.rollout_health import RolloutHealth
 from moorings_core.config import installation
 from moorings_core.terminal.plan_review import Review
-from moorings_core.terminal.plans import Method, Plan, PlanStep
+from moorings_core.terminal.plans import Method, Plan, PlanStep, counted
 from moorings_core.terminal.progress import say, step
 from moorings_core.threads import in_thread
 
@@ -57,7 +57,7 @@ class _Rollout:
         self._bundles = bundles
         self._hosts = hosts
         self._client: HttpClient | None = None
-        self._health: HealthCheck | None = None
+        self._health: RolloutHealth | None = None
 
     async def run(self, pending: Sequence[Host]) -> None:
         if not _is_unsettled(pending[0]):
@@ -70,6 +70,9 @@ class _Rollout:
                 say(f"the upgrade stopped at {host.name}; hosts not yet touched: {rest}")
                 say("repeat this command to continue there. To roll back, run it with the previous release or its --bundle")
                 raise
+        health = await self._health_check()
+        await health.forget()
+        say(f"upgraded {counted(len(pending), 'host')}")
 
     async def _begin(self, *, is_fresh: bool) -> None:
         """A cluster that fails beforehand would have the new release blamed for it."""
@@ -87,9 +90,8 @@ class _Rollout:
     async def _upgrade(self, host: Host) -> None:
         release = self._bundles.of(host).release
         seconds = self._session.options.timeout
-        if self._health is None and not _is_unsettled(host):  # the API may be down with an unsettled server
-            self._health = HealthCheck(await self._api(), seconds, self._session.options.waivers, say)
-            await self._health.record()
+        if not _is_unsettled(host):  # the API may be down with an unsettled server
+            await self._ensure_baseline()
         for role in ROLES:
             if role in host.facts.units:
                 with step(f"{host.name}: restarting the {role}"):
@@ -98,9 +100,22 @@ class _Rollout:
                     except ScriptFailed as error:
                         raise StepFailed(listing(f"the {role} of {host.name} failed with {release}", [str(error)])) from error
         await self._verify(f"the check failed after the upgrade of {host.name}", host.name if host.is_node else "")
-        if self._health:
-            await self._health.confirm(f"the upgrade of {host.name}")
+        health = await self._health_check()
+        if _is_unsettled(host):
+            await health.resume()
+        await health.confirm(f"the upgrade of {host.name}")
         await host.connection.change(activation_script(release) + _pruning_script({release, host.facts.current}))
+
+    async def _ensure_baseline(self) -> None:
+        health = await self._health_check()
+        if not health.baseline.levels:
+            await health.record()
+
+    async def _health_check(self) -> RolloutHealth:
+        if self._health is None:
+            options = self._session.options
+            self._health = RolloutHealth(await self._api(), "upgrade", options.timeout, options.waivers, say)
+        return self._health
 
     async def _verify(self, heading: str, node: str = "") -> None:
         await verify(await self._api(), self._session.options, heading, QUICK_CHECKS, node)
