@@ -26,8 +26,10 @@ class RolloutHealth(HealthCheck):
         self._name = f"moorings-health-before-{command}"
 
     async def record(self) -> None:
-        """Record what is healthy now, in place of an earlier baseline."""
+        """Record what is healthy now, in addition to what `resume` has taken over."""
+        resumed = self.baseline
         await super().record()
+        self.baseline = self.baseline.merged(resumed)
         if len(self.baseline.levels) > MAX_HEALTH_READINGS:
             raise Unhealthy(f"restarts can watch at most {MAX_HEALTH_READINGS} workloads, Services and claims: {SKIP_ADVICE}")
         await self.forget()

@@ -176,12 +176,13 @@ async def test_a_repeated_rollout_waits_for_what_the_first_one_began_with(world)
     async def missed_after_resuming(*waivers):
         repeated = RolloutHealth(world.client, "upgrade", 1, waivers, print)
         await repeated.resume()
+        await repeated.record()
         return await worse(world, repeated.baseline)
 
     first = RolloutHealth(world.client, "upgrade", 1, (), print)
     await first.record()
     await fail(world, "web-n1")
-    assert await missed_after_resuming() == ["Deployment default/web has 1 of 2 pods Ready"]
+    for _ in range(2):
+        assert await missed_after_resuming() == ["Deployment default/web has 1 of 2 pods Ready"]
     assert not await missed_after_resuming(Waiver.SKIP_HEALTH_CHECK)
-    await first.forget()
     assert not await missed_after_resuming()

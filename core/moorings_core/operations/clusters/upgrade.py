@@ -58,6 +58,7 @@ class _Rollout:
         self._hosts = hosts
         self._client: HttpClient | None = None
         self._health: RolloutHealth | None = None
+        self._has_recorded = False
 
     async def run(self, pending: Sequence[Host]) -> None:
         if not _is_unsettled(pending[0]):
@@ -107,9 +108,10 @@ class _Rollout:
         await host.connection.change(activation_script(release) + _pruning_script({release, host.facts.current}))
 
     async def _ensure_baseline(self) -> None:
-        health = await self._health_check()
-        if not health.baseline.levels:
+        if not self._has_recorded:
+            health = await self._health_check()
             await health.record()
+            self._has_recorded = True
 
     async def _health_check(self) -> RolloutHealth:
         if self._health is None:
