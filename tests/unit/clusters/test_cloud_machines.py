@@ -12,8 +12,10 @@ from moorings_core.operations.clusters.cloud_machines import CloudMachines
 from moorings_core.operations.clusters.cluster_text import ClusterFile
 from moorings_core.operations.clusters.errors import Refused, StepFailed
 from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.losses import Waiver
 from moorings_core.ports.provisioning import CloudResource, ClusterSettings, Machine, MachineState, ZoneExhausted
 from moorings_core.terminal.plan_review import Review
+from moorings_core.terminal.plans import PlanRefused
 
 FILE = ClusterFile.load(
     Path("gce.yaml"),
@@ -105,9 +107,9 @@ async def create():
     return machines
 
 
-async def delete(confirm=lambda: None):
+async def delete(confirm=lambda: None, waivers=(Waiver.ALLOW_DATA_LOSS,)):
     lines = []
-    await deletion.delete(FILE, Review(write=lines.append), confirm, delete_data=False)
+    await deletion.delete(FILE, Review(write=lines.append), confirm, delete_data=False, waivers=waivers)
     return "\n".join(lines)
 
 
@@ -178,3 +180,11 @@ async def test_a_cluster_that_is_not_found_but_was_created_here_is_pointed_out(u
     assert f"but {files.directory} belongs to a cluster with that name" in await delete()
     files.remove()
     assert "but" not in await delete()
+
+
+async def test_a_silent_api_does_not_show_that_a_local_class_is_empty(use):
+    cloud = use(Cloud())
+    await create()
+    with pytest.raises(PlanRefused, match=r"in the classes local\. --allow-data-loss"):
+        await delete(waivers=())
+    assert len(cloud.instances) == 3

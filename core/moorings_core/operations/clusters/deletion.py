@@ -10,6 +10,7 @@ from moorings_core.operations.swapping import Say
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.machines import SERVER
+from moorings_core.ports.provisioning import MachineState
 from moorings_core.terminal.plan_review import Review
 from moorings_core.terminal.plans import Method, Plan, PlanStep
 from moorings_core.terminal.progress import say, step
@@ -42,7 +43,13 @@ async def delete(file: ClusterFile, review: Review, confirm: Confirm, *, delete_
         async def proceed(steps: Sequence[PlanStep]) -> bool:
             if steps:
                 kubeconfig = session.files.kubeconfig
-                objects = await objects_step(kubeconfig, session.uid, deletes_data=delete_data, deletes_machines=bool(session.cloud))
+                objects = await objects_step(
+                    kubeconfig,
+                    session.uid,
+                    deletes_data=delete_data,
+                    deletes_machines=bool(session.cloud),
+                    classes_at_risk=_classes_at_risk(session),
+                )
                 steps = [replace(objects, waivers=waivers), *steps]
             plan = Plan(f"cluster {file.config.name}", steps, unchanged="")
             review.show(plan)
@@ -57,15 +64,23 @@ async def delete(file: ClusterFile, review: Review, confirm: Confirm, *, delete_
             await _delete_on_hosts(session, review.report, proceed, delete_data=delete_data)
 
 
+def _classes_at_risk(session: Session) -> list[str]:
+    """Return the classes that are not the cloud's disks. Once the servers go, the deletion has been accepted and is only repeated."""
+    machines = session.cloud.machines.values() if session.cloud else ()
+    if not any(SERVER in machine.roles and machine.state != MachineState.DELETING for machine in machines):
+        return []
+    return [entry.name for entry in session.config.storage if entry.backend != session.config.cloud.backend]
+
+
 async def _delete_in_cloud(session: Session, cloud: CloudMachines, show: Say, proceed: Proceed, *, delete_disks: bool) -> None:
     if not cloud.exists:
         await proceed([])
         show(f"the cloud has no cluster {session.config.name}; data disks that an earlier deletion has kept may remain")
-        say("docs/reference/deletion.md says how to delete kept disks")
         for directory in directories_of(session.config.name):
             show(
                 f"but {directory} belongs to a cluster with that name: if it still runs, check the region, the project and your credentials"
             )
+        say("docs/reference/deletion.md says how to delete kept disks")
         return
     machines = sorted(cloud.machines.values(), key=lambda machine: machine.name)
     resources = await in_thread(cloud.provisioner.resources)

@@ -1,4 +1,4 @@
-"""What goes with a whole cluster. Its API names the objects if it answers; a deletion does not depend on that."""
+"""What goes with a whole cluster. Its API names the objects if it answers."""
 
 from __future__ import annotations
 
@@ -18,11 +18,13 @@ from moorings_core.ports.losses import Forecast, Loss, LossKind, ObjectName, Wai
 from moorings_core.ports.objects import Key, Object, key_of, uid_of
 from moorings_core.terminal.plans import Method, PlanStep
 
-API_SECONDS = 5.0
+API_SECONDS = 15.0
 
 
-async def objects_step(kubeconfig: Path, uid: str, *, deletes_data: bool, deletes_machines: bool) -> PlanStep:
-    """Return the step for the objects of the cluster with a UID."""
+async def objects_step(
+    kubeconfig: Path, uid: str, *, deletes_data: bool, deletes_machines: bool, classes_at_risk: Sequence[str]
+) -> PlanStep:
+    """Return the step for the objects of the cluster with a UID. classes_at_risk: stand for the local volumes if the API is silent."""
     notes = ["the data of all volumes is deleted"]
     if not deletes_data:
         kept = "data disks are kept, but not the volumes on the machines' own disks" if deletes_machines else "the data of volumes is kept"
@@ -35,6 +37,9 @@ async def objects_step(kubeconfig: Path, uid: str, *, deletes_data: bool, delete
         notes += found.notes
     except (MooringsError, OSError):
         notes.append("Services and claims are not named, because the API does not answer this machine")
+        if classes_at_risk and not deletes_data:
+            classes = [ObjectName("StorageClass", "", name) for name in classes_at_risk]
+            losses.append(Loss(LossKind.DATA, "any data on the machines' own disks in the classes", classes, waiver=Waiver.ALLOW_DATA_LOSS))
     return PlanStep("objects", f"of the cluster {uid}", Method.DELETE, losses=losses, notes=notes)
 
 
