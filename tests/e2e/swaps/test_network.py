@@ -123,7 +123,7 @@ def test_swaps_and_checks_need_no_ping(net):
 
 
 def test_without_a_working_probe_no_pod_traffic_moves(net):
-    with net.firewall(*PINGS, f"udp dport {{ 4789, {ECHO_PORT} }}"), net.lossless():
+    with net.firewall(*PINGS, f"udp dport {{ 4789, {ECHO_PORT} }}", f"tcp dport {ECHO_PORT}"), net.lossless():
         with pytest.raises(SwapRefused, match=r"node-1 \(no full-size probe.*--skip-probes"):
             net.swap(parameters={"port": 4789})
         net.swap("routed", options={"skipProbes": True})
