@@ -104,8 +104,8 @@ spec:
     - {name: Phase, jsonPath: .status.phase, type: string}
     - {name: Nodes, jsonPath: .status.nodes, type: string}
     - {name: Age, jsonPath: .metadata.creationTimestamp, type: date}
-    - {name: Dry-Run, jsonPath: .spec.dryRun, type: boolean}
     - {name: Waiting, jsonPath: .status.waitingFor, type: string, priority: 1}
     - {name: Message, jsonPath: .status.message, type: string, priority: 1}
+    - {name: Dry-Run, jsonPath: .spec.dryRun, type: boolean}
     subresources:
       status: {}

@@ -29,6 +29,8 @@ def test_a_swap_takes_the_documented_rights(own_server, tmp_path):
     header, row = own_server.kubectl("get", "backendswaps", config=ann).stdout.splitlines()
     assert header.split() == ["NAME", "PORT", "FROM", "TO", "PHASE", "NODES", "AGE", "DRY-RUN"]
     assert row.split()[1:5] == ["network", "vxlan", "routed", "Refused"]
+    wide = own_server.kubectl("get", "backendswaps", "-o", "wide", config=ann).stdout
+    assert wide.split()[6:10] == ["AGE", "WAITING", "MESSAGE", "DRY-RUN"]
 
     grant(role | {"rules": [{"apiGroups": ["moorings.dev", "apiextensions.k8s.io"], "resources": ["*"], "verbs": ["*"]}]})
     restart = ("patch", "-f", swap, "--subresource=status", "--type=merge", "-p", '{"status": {"phase": "Checking"}}')

@@ -25,9 +25,9 @@ def objects() -> Iterator[tuple[Resource, Object]]:
         column("Phase", ".status.phase"),
         column("Nodes", ".status.nodes"),
         column("Age", ".metadata.creationTimestamp", "date"),
-        column("Dry-Run", ".spec.dryRun", "boolean"),  # after the age, because scripts read the others by position
         column("Waiting", ".status.waitingFor") | {"priority": 1},
         column("Message", ".status.message") | {"priority": 1},
+        column("Dry-Run", ".spec.dryRun", "boolean"),  # last, because scripts read the others by position
     ]
     names = {"plural": BACKEND_SWAPS.plural, "singular": "backendswap", "kind": BACKEND_SWAPS.kind}
     parts = {"spec": _spec(), "status": _status()}
