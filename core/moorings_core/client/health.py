@@ -95,10 +95,10 @@ class ClusterObjects:
         return Survey(readings, workload_health.probe_seconds(pods))
 
 
-async def survey(client: Client, *, without_nodes: Collection[str] = (), without_pods: Collection[Key] = ()) -> Survey:
-    """Read a cluster's health, as if some nodes and pods were gone. Raises ApiError, Unhealthy."""
+async def survey(client: Client, *, without_nodes: Collection[str] = ()) -> Survey:
+    """Read a cluster's health, as if some nodes were gone. Raises ApiError, Unhealthy."""
     objects = await ClusterObjects.read(client)
-    return await objects.survey(without_nodes=without_nodes, without_pods=without_pods)
+    return await objects.survey(without_nodes=without_nodes)
 
 
 class _Recovery:

@@ -42,7 +42,7 @@ class GatewaySteps(Steps):
         await super().check(run)
         if run.target.backend != "none" and controller is None:
             await run.note(f"{run.target.backend} has no hand-over: requests may fail while it starts, and no request verifies it")
-        if run.target.backend != "none" and (await run.config(run.target)).cloud.backend == "none":
+        if run.target.backend != "none" and context.config.cloud.backend == "none":
             await run.note("the cluster has no cloud, so Ingresses and Gateways get no address: see `moorings swap cloud`")
 
     async def prepare(self, run: SwapRun) -> None:
