@@ -55,7 +55,7 @@ class Attempts:
 
 
 def poll(check: Callable[[], T], limit: float | Deadline, pause: float | Backoff) -> T | None:
-    """Return the first true result of `check`, None if there is none in time. Blocks."""
+    """Return the first true result of `check`, or None after a timeout. Blocks."""
     for _ in Attempts(limit, pause):
         if found := check():
             return found

@@ -74,7 +74,7 @@ def with_cluster(verb: Verb) -> Verb:
 
 
 def with_lab_options(verb: Verb) -> Verb:
-    """As `with_cluster_options`, for a command that only works on labs. It receives `name`, which is None for the default lab."""
+    """Add the cluster options to a command that only works on labs. It receives `name`, which is None for the default lab."""
 
     @functools.wraps(verb)
     def called(*words: Any, cluster: ChosenCluster, **options: Any) -> Any:
