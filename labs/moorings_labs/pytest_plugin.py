@@ -14,37 +14,29 @@ A watchdog process takes labs down when pytest itself is killed.
 
 from __future__ import annotations
 
-import itertools
 import os
-import signal
-import subprocess
-import sys
-import tempfile
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import ExitStack, contextmanager, suppress
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import pytest
 
-from moorings_core import patience
 from moorings_core.ports.errors import MooringsError
 
 from .bundled import cluster_files
-from .cluster import Cluster, CommandFailed, run
+from .cluster import Cluster
 from .host import kubectl_program
-from .machine_side import runs_on_machine
 from .pytest_support import failure_hooks, fault_hooks, rights
+from .temporary import MOORINGS as MOORINGS
+from .temporary import UNDO_SECONDS as UNDO_SECONDS
+from .temporary import UP_SECONDS as UP_SECONDS
+from .temporary import Source, Watchdog, counter, file_of, make, new_name, remove, text_of
 
 if TYPE_CHECKING:
     from .pytest_support.backend_marker import Selection
 
-MOORINGS = [sys.executable, "-m", "moorings_core.cli"]
-UP_SECONDS, UNDO_SECONDS = 180.0, 90.0
-Source = str | os.PathLike[str] | Mapping[str, Any]
-"""A cluster file: its text, its path, or its content as a dict"""
-counter = itertools.count()
 _KEPT_LABS = pytest.StashKey[list[str]]()
 DEFAULT = """
 cloud: {backend: metal}
@@ -104,62 +96,6 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: p
         terminalreporter.write_line(f"lab {name} is still up: `moorings down {name}` removes it")
 
 
-class Watchdog:
-    """A process that takes a lab down once this one is gone; with `dismiss` it goes without doing so.
-
-    It tries again while another process, such as an `up` that undoes its work, still changes the lab.
-    """
-
-    def __init__(self, name: str) -> None:
-        script = 'read -r word || for _ in 1 2 3 4 5 6 7 8 9; do "$@"; case $? in 0|4) exit;; esac; sleep 5; done'
-        command = ["sh", "-c", script, "sh", *MOORINGS, "down", name]
-        self._process = subprocess.Popen(
-            command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True
-        )
-
-    def dismiss(self) -> None:
-        """Call it off."""
-        patience.communicate(self._process, 10, b"bye\n")
-
-    def act(self) -> None:
-        """Let it take the lab down now, and wait for that."""
-        patience.communicate(self._process, UNDO_SECONDS)
-
-
-@runs_on_machine
-def make(name: str, file: Path, *flags: str) -> Watchdog:
-    """Bring a lab up with a watchdog. Raises CommandFailed; then, and when it is interrupted, nothing of the lab is left."""
-    environment = _environment(file)
-    watchdog = Watchdog(name)
-    command = [*MOORINGS, "up", "-f", str(file), "--name", name, "--no-merge", *flags]
-    with tempfile.TemporaryFile("w+") as words:  # no pipe: `up` must be able to write while it undoes its work after our end
-        up = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=words, stderr=words, start_new_session=True, env=environment)
-        try:
-            patience.communicate(up, UP_SECONDS)
-        except BaseException:
-            up.send_signal(signal.SIGINT)
-            patience.communicate(up, UNDO_SECONDS)
-            watchdog.act()
-            raise
-        if up.returncode != 0:
-            watchdog.act()
-            words.seek(0)
-            raise CommandFailed(subprocess.CompletedProcess(command, up.returncode, "", words.read()))
-    return watchdog
-
-
-def _environment(file: Path) -> dict[str, str]:
-    """Return the environment of `up`, which closes the lab unless its file asks for a way out."""
-    from moorings_core.config import load_text, read
-
-    from .egress import mode
-
-    with suppress(MooringsError, OSError):  # `up` reports it
-        if load_text(read(file)).lab.egress == mode.OPEN:
-            return dict(os.environ)
-    return {**os.environ, mode.VARIABLE: mode.CLOSED}
-
-
 def finish(name: str, watchdog: Watchdog) -> None:
     """Take a lab down; the watchdog stays until that is done, as this may be interrupted."""
     try:
@@ -170,34 +106,9 @@ def finish(name: str, watchdog: Watchdog) -> None:
     watchdog.dismiss()
 
 
-def text_of(source: Source) -> str:
-    """Return the text of a cluster file that is given as text, path, an example's name or dict. Raises MooringsError, OSError."""
-    if isinstance(source, Mapping):
-        import yaml
-
-        return str(yaml.safe_dump(dict(source), sort_keys=False))
-    if isinstance(source, str) and cluster_files.is_yaml(source):
-        return source
-    from moorings_core.config import read
-    from moorings_core.config.lab_manifests import with_absolute_manifests
-
-    file = cluster_files.find(source)
-    return with_absolute_manifests(read(file), file)
-
-
-@runs_on_machine
 def take_down(name: str) -> None:
     """Take a lab down and fail the test where anything of it is left."""
-    from . import layout
-    from .host import leak_check
-
-    try:
-        own = layout.find(name).id
-    except LookupError:  # the test has taken it down itself
-        return
-    run([*MOORINGS, "down", name], timeout=60)
-    left = [f"{r.kind} {r.name}" for r in leak_check.leftovers(leak_check.read(), leak_check.living()) if r.lab == own]
-    if left:
+    if left := remove(name):
         pytest.fail(f"lab {name} is down, but left these behind: {'; '.join(left)}")
 
 
@@ -222,11 +133,11 @@ def temporary_lab(
         from .rootless import entry
 
         entry.join()
-    name = name or _new_name()
+    name = name or new_name()
     flags = [*(["--like", like] if like else []), *(["--empty"] if empty else []), *flags]
     if request:
         flags.insert(0, f"--failures={failure_hooks.folder_of(request.config)}")
-    with _file_of(source) as file:
+    with file_of(source) as file:
         watchdog = make(name, file, *flags)
         try:
             if request:
@@ -234,28 +145,6 @@ def temporary_lab(
             yield _handle(name, like)
         finally:
             _release(request, name, watchdog)
-
-
-def _new_name(*preferred: str) -> str:
-    """A lab's id is a short hash of its name, and `up` refuses a name whose id another lab has."""
-    from .host import leak_check
-    from .layout import Layout
-
-    taken = leak_check.living()
-    names = itertools.chain(preferred, (f"t{os.getpid()}-{number}" for number in counter))
-    return next(name for name in names if Layout(name, 0).id not in taken)
-
-
-@contextmanager
-def _file_of(source: Source) -> Iterator[Path]:
-    """A file is used where it is, because it may have relative paths."""
-    if not isinstance(source, Mapping) and not (isinstance(source, str) and cluster_files.is_yaml(source)):
-        yield cluster_files.find(source)
-        return
-    with tempfile.TemporaryDirectory(prefix="moorings-lab-") as directory:
-        file = Path(directory, "cluster.yaml")
-        file.write_text(text_of(source), encoding="utf-8")
-        yield file
 
 
 def _handle(name: str, like: str) -> Cluster:
@@ -311,7 +200,7 @@ def lab(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
         from .lifecycle.rootless_limits import with_default_storage
 
         file.write_text(with_default_storage(DEFAULT, replace=True))
-    with temporary_lab(file, request, name=_new_name(f"t{os.getpid()}")) as cluster:
+    with temporary_lab(file, request, name=new_name(f"t{os.getpid()}")) as cluster:
         yield cluster
 
 
@@ -349,7 +238,7 @@ def make_lab(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Callabl
     """
 
     def build(source: Source = "", *, text: str = "", like: str = "", empty: bool = False) -> Cluster:
-        name = _new_name()
+        name = new_name()
         file = tmp_path / f"{name}.yaml"
         text = text or text_of(source)
         if selections := _selections(request):

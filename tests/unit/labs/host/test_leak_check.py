@@ -70,7 +70,7 @@ def test_a_temporary_lab_does_not_get_a_name_whose_id_is_taken():
     lab = Layout("lab-156", 7)
     lab.root.mkdir(parents=True)
     State(lab.name, 7, ()).save(lab)
-    assert pytest_plugin._new_name("lab-498", "free") == "free"
+    assert pytest_plugin.new_name("lab-498", "free") == "free"
 
 
 def test_a_subnet_that_the_machine_uses_otherwise_is_left_alone():
