@@ -69,10 +69,11 @@ class Polling:
 
 
 def _stalls() -> list[float]:
-    return [_stalled_seconds(resource) for resource in RESOURCES]
+    return [stalled_seconds(resource) for resource in RESOURCES]
 
 
-def _stalled_seconds(resource: str) -> float:
+def stalled_seconds(resource: str) -> float:
+    """Return how long processes have waited for "cpu" or "io" since the boot; 0 if the kernel does not count that."""
     try:
         some = (PRESSURE / resource).read_text().splitlines()[0]
     except OSError:

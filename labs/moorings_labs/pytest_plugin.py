@@ -64,12 +64,13 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Register the marker, and the hooks for faults and failed tests."""
+    """Register the markers, and the hooks for faults and failed tests."""
     if config.getoption("--lab-pause") and config.getoption("numprocesses", None):
         raise pytest.UsageError("--lab-pause needs the terminal, which xdist's workers lack: add -n 0")
     config.pluginmanager.register(failure_hooks)
     config.pluginmanager.register(fault_hooks)
     config.addinivalue_line("markers", "lab_backends(**ports): run a lab test once for each combination, as in network=['vxlan', 'routed']")
+    config.addinivalue_line("markers", "lab_explore(file, check=, duration=, seed=): run `moorings explore` before the test's body")
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
@@ -88,6 +89,19 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         raise pytest.fail.Exception(f"{metafunc.definition.nodeid}: marker lab_backends: {error}", pytrace=False) from None
     names = ["-".join(selection.choice.backend for selection in combination) for combination in combinations]
     metafunc.parametrize("lab_backends", combinations, ids=names, indirect=True)
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> None:
+    """Run the search of a marker `lab_explore`. In a fixture, a finding would count as an error and not as a failure."""
+    if marker := pyfuncitem.get_closest_marker("lab_explore"):
+        rights.require()
+        from .pytest_support import explore_marker
+
+        config = pyfuncitem.config
+        given = config.getoption("--lab-file")
+        default_file = str(cluster_files.find(str(given)).absolute()) if given else _configured_file(config)
+        explore_marker.run(pyfuncitem, marker, default_file)
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:

@@ -29,7 +29,7 @@ def machine(tmp_path, monkeypatch):
 
 @pytest.fixture
 def overloaded(monkeypatch):
-    monkeypatch.setattr(patience, "_stalled_seconds", lambda _: time.monotonic())
+    monkeypatch.setattr(patience, "stalled_seconds", lambda _: time.monotonic())
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,101 @@
+"""Narrows the catalog to the steps that this lab and machine can take, and says why the others are left out."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, replace
+
+from moorings_labs.cluster import CommandFailed
+from moorings_labs.host import doctor
+
+from . import catalog
+from .catalog import Family, Restriction
+from .check_file import CheckFile
+from .drawing import setting_of
+from .operations import words_of
+from .stage import Stage
+from .steps import Step
+from .verdicts import BadSearch
+
+NEEDS = {"backup": "restic", "clock": "libfaketime"}
+"""The checks of `moorings doctor`, by the kind that depends on them"""
+DRY_RUNS = 2
+
+
+@dataclass(frozen=True, slots=True)
+class Offer:
+    """settings: the lab's backends, for the drawer. unavailable: reasons, by kind or step."""
+
+    families: list[Family]
+    settings: dict[str, str]
+    unavailable: dict[str, str]
+
+    @property
+    def varieties(self) -> list[str]:
+        """Those of all steps."""
+        return sorted({step.variety for step in _steps(self.families)})
+
+
+def offer_of(stage: Stage, checks: CheckFile, restriction: Restriction) -> Offer:
+    """Return what can be drawn in a lab that is well. Raises BadSearch."""
+    inventory = stage.inventory
+    if inventory.has_short_timers and inventory.unowned_pods:
+        raise BadSearch(
+            f"{inventory.unowned_pods[0]} has no owner, and the profile `fast` deletes it for good after a short partition: "
+            "set `lab.profile: default`, or run it in a Deployment"
+        )
+    config = stage.lab.config
+    settings = {"network": config.network.backend, "proxy": config.services.backend}
+    settings |= {f"storage {entry.name}": entry.backend for entry in config.storage}
+    unavailable = {kind: reason for kind, reason in _missing(stage) if restriction.allows_kind(kind)}
+    families = [family for family in catalog.families(inventory, config, checks, restriction) if family.kind not in unavailable]
+    unavailable |= _refused_swaps(stage, families, settings)
+    families = [narrowed for family in families if (narrowed := _without(family, unavailable))]
+    targets = (*inventory.workloads, *inventory.machines, *inventory.devices, *inventory.claims)
+    known = [*targets, *(step.target for step in _steps(families))]
+    for pattern in restriction.targets:
+        if not any(map(Restriction(targets=[pattern]).allows_target, filter(None, known))):
+            raise BadSearch(f"--target {pattern[:60]!r} matches nothing: the lab has {', '.join(targets)}")
+    if not families:
+        reasons = "".join(f"; {name}: {reason}" for name, reason in unavailable.items())
+        raise BadSearch(f"the lab has no step of the chosen kinds for the chosen targets{reasons}")
+    return Offer(families, settings, unavailable)
+
+
+def _missing(stage: Stage) -> Iterator[tuple[str, str]]:
+    if not stage.inventory.with_disks:
+        yield from ((kind, "no node has a `disk`") for kind in catalog.GROUPS["disk"])
+    probes = {check.name: check.probe for check in doctor.LAB_FEATURES}
+    for kind, need in NEEDS.items():
+        if problem := probes[need]():
+            yield kind, problem
+
+
+def _refused_swaps(stage: Stage, families: list[Family], settings: dict[str, str]) -> dict[str, str]:
+    def refusal(step: Step) -> str:
+        try:
+            stage.moorings(*words_of(step), "--dry-run")
+        except CommandFailed as failure:
+            return failure.done.stderr.strip().rpartition("moorings: ")[2] or "refused"
+        return ""
+
+    swaps = [step for step in _steps(families) if (setting := setting_of(step)) and setting not in settings.items()]
+    with ThreadPoolExecutor(DRY_RUNS) as pool:
+        return {str(step): reason for step, reason in zip(swaps, pool.map(refusal, swaps), strict=True) if reason}
+
+
+def _without(family: Family, refused: dict[str, str]) -> Family | None:
+    """A family of swaps has either one target or one variant. With a single backend left, there is nothing to swap."""
+    steps = [step for step in _steps([family]) if str(step) not in refused]
+    if not setting_of(family.step(family.targets[0], family.variants[0])):
+        return family
+    if len(steps) == 1 and len(family.targets) * len(family.variants) > 1:
+        return None
+    targets = list(dict.fromkeys(step.target for step in steps))
+    variants = [variant for variant in family.variants if any(step.options == variant for step in steps)]
+    return replace(family, targets=targets, variants=variants) if steps else None
+
+
+def _steps(families: Iterable[Family]) -> Iterator[Step]:
+    return (family.step(target, variant) for family in families for target in family.targets for variant in family.variants)

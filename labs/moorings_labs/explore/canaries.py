@@ -1,0 +1,99 @@
+"""The pods through which the built-in judges see the cluster, whatever application it runs. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from moorings_core.ports.objects import Object
+
+NAMESPACE = "moorings-explore"
+IMAGE = "moorings.dev/busybox:1"
+PROBE = "probe"
+"""A DaemonSet: the source of requests, and the server of lasting streams"""
+REPLICAS = "replicas"
+"""A Deployment that rollouts and drains replace. It shares the Service `echo` with the probes"""
+WRITER = "writer"
+ECHO_PORT = 7
+DENIED_PORT = 9
+WRITE_PORT = 7000
+READ_PORT = 7001
+LOG = "/data/log"
+MAX_WRITERS = 3
+SERVE = f"nc -ll -p {DENIED_PORT} -e cat & exec nc -ll -p {ECHO_PORT} -e cat"
+APPEND = f'read record && printf "\\n%s\\n" $record >>{LOG} && sync {LOG} && echo $record'
+"""The first newline ends a record that a full disk has cut short"""
+STORE = f"""
+trap exit TERM
+touch {LOG} && sync /data {LOG} || exit
+nc -ll -p {READ_PORT} -e sh -c 'cat {LOG} && echo end' &
+nc -ll -p {WRITE_PORT} -e sh -c '{APPEND}' &
+wait
+"""
+
+
+def writer_of(storage_class: str) -> str:
+    """Return the name of the StatefulSet that writes to a class."""
+    return f"{WRITER}-{storage_class.replace('.', '-')[:40].rstrip('-')}"
+
+
+def claim_of(writer: str) -> str:
+    """Return the name of a writer's claim."""
+    return f"data-{writer}-0"
+
+
+def objects(storage_classes: Sequence[str]) -> list[Object]:
+    """Return all canaries. The policy comes first, so that no pod is ever without it."""
+    policy = {"podSelector": {}, "ingress": [{"ports": [{"port": ECHO_PORT}]}]}
+    return [
+        _object("networking.k8s.io/v1", "NetworkPolicy", "only-echo", policy),
+        _service("echo", {"serves": "echo"}, ECHO_PORT),
+        _service("stream", {"app": PROBE}, ECHO_PORT),
+        _service("denied", {"app": REPLICAS}, DENIED_PORT),  # no policy keeps a probe from itself
+        _workload("DaemonSet", PROBE, {**_server(), "tolerations": [{"operator": "Exists"}]}, {"serves": "echo"}),
+        _workload("Deployment", REPLICAS, _server(), {"serves": "echo"}, replicas=2),
+        *map(_writer, storage_classes),
+    ]
+
+
+def reader(claim: str) -> Object:
+    """Return a pod that has a restored claim where a writer has its own."""
+    spec = {**_pod("exec sleep 1d"), "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": claim}}]}
+    spec["containers"][0]["volumeMounts"] = [{"name": "data", "mountPath": "/data"}]
+    return _object("v1", "Pod", claim, {**spec, "terminationGracePeriodSeconds": 0})
+
+
+def records(log: str) -> set[int]:
+    """Return the records of a writer's file. A power cut may have left zeros in it."""
+    return {int(word) for word in log.replace("\0", " ").split() if word.isascii() and word.isdecimal()}
+
+
+def _server() -> Object:
+    """As PID 1, nc ignores SIGTERM, so it serves until the proxies have removed its endpoint."""
+    return _pod(SERVE, readinessProbe={"tcpSocket": {"port": ECHO_PORT}, "periodSeconds": 1, "timeoutSeconds": 5})
+
+
+def _writer(storage_class: str) -> Object:
+    claim = {"accessModes": ["ReadWriteOnce"], "storageClassName": storage_class, "resources": {"requests": {"storage": "32Mi"}}}
+    pod = _pod(STORE, volumeMounts=[{"name": "data", "mountPath": "/data"}])
+    writer = _workload("StatefulSet", writer_of(storage_class), pod, {})
+    writer["spec"]["volumeClaimTemplates"] = [{"metadata": {"name": "data"}, "spec": claim}]
+    return writer
+
+
+def _pod(script: str, **fields: object) -> Object:
+    """Without a request, a pod gets no CPU time beside a busy agent."""
+    container = {"name": "main", "image": IMAGE, "command": ["sh", "-c", script], "resources": {"requests": {"cpu": "50m"}}, **fields}
+    return {"containers": [container], "terminationGracePeriodSeconds": 3, "automountServiceAccountToken": False}
+
+
+def _workload(kind: str, name: str, pod: Object, labels: dict[str, str], **fields: object) -> Object:
+    template = {"metadata": {"labels": {"app": name, **labels}}, "spec": pod}
+    return _object("apps/v1", kind, name, {"selector": {"matchLabels": {"app": name}}, "template": template, **fields})
+
+
+def _service(name: str, selector: dict[str, str], port: int) -> Object:
+    return _object("v1", "Service", name, {"selector": selector, "ports": [{"port": port}]})
+
+
+def _object(api_version: str, kind: str, name: str, spec: Object) -> Object:
+    return {"apiVersion": api_version, "kind": kind, "metadata": {"name": name, "namespace": NAMESPACE}, "spec": spec}

@@ -1,0 +1,52 @@
+"""Nothing is in clear text under `wireguard`: no packet for a pod crosses a switch, bare or in VXLAN."""
+
+from __future__ import annotations
+
+from moorings_core.client.resources import NODES
+from moorings_core.ports.network import ACCEPTS
+from moorings_core.ports.objects import annotation_of
+from moorings_labs.access import api_objects
+from moorings_labs.explore.stage import Stage
+from moorings_labs.explore.steps import Round
+from moorings_labs.explore.verdicts import Violation
+from moorings_labs.instruments.captures.capture import Capture
+
+from .judge import Judge
+
+VXLAN = "udp dst port 8472 or udp dst port 4789"
+MAX_SWITCHES = 4
+MAX_PACKETS = 10
+
+
+class ClearText(Judge):
+    """It leaves out the rounds for which docs/reference/network.md, "When WireGuard sends in clear text", promises nothing."""
+
+    promise = "nothing is in clear text under wireguard"
+
+    def __init__(self, stage: Stage) -> None:
+        super().__init__(stage)
+        self._captures: list[Capture] = []
+
+    def begin(self, steps: Round) -> None:
+        """Listen if all nodes are protected throughout the round."""
+        lab = self.stage.lab
+        nodes = [node for node in api_objects.list_of(lab, NODES) if annotation_of(node, ACCEPTS)]
+        is_protected = nodes and all(annotation_of(node, ACCEPTS) == "wireguard" for node in nodes)
+        has_unguarded_flush = len(steps) > 1 and any(step.kind == "flush" for step in steps)
+        if not is_protected or has_unguarded_flush or any(step.kind == "swap-network" for step in steps):
+            self.stop()
+        elif not self._captures:
+            expression = " or ".join([*(f"dst net {cidr}" for cidr in lab.config.network.pod_cidrs), VXLAN])
+            for switch in lab.topology.of_kind("switch")[:MAX_SWITCHES]:
+                self._captures.append(self.stage.cluster.capture(switch.name, expression, count=MAX_PACKETS))
+
+    def watch(self) -> None:
+        """Look for a packet."""
+        for capture in self._captures:
+            if len(capture):
+                raise Violation(self.promise, f"on {capture[0].sniffed_on}: {capture[0].summary()}", is_certain=True)
+
+    def stop(self) -> None:
+        """End the captures."""
+        while self._captures:
+            self._captures.pop().stop()

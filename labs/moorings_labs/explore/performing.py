@@ -1,0 +1,101 @@
+"""Takes one step in a thread of its own, and tells how that went."""
+
+from __future__ import annotations
+
+import inspect
+import threading
+import time
+from contextlib import contextmanager
+from typing import Any
+
+from moorings_core.ports.errors import MooringsError
+from moorings_labs import journal
+from moorings_labs.machine_side import runs_on_machine
+
+from .check_file import Declaration
+from .excuses import Effect, effect_of
+from .operations import OPERATIONS
+from .repeating import describe
+from .stage import Stage
+from .steps import Step
+from .verdicts import StepRefused, Violation
+
+_excuses_lock = threading.Lock()
+
+
+class Performance:
+    """A step that waits for its time, acts, and heals. The times are in seconds since the epoch, and 0 until they have come."""
+
+    def __init__(self, stage: Stage, step: Step, declaration: Declaration | None) -> None:
+        """declaration: that of the user's own step."""
+        self.step = step
+        self.started = 0.0
+        self.ended = 0.0
+        self.refusal = ""
+        """why it was not taken"""
+        self.failure = ""
+        """the error of an operation, which another step may explain"""
+        self.violation: Violation | None = None
+        self._stage = stage
+        self._declaration = declaration
+        self.thread = threading.Thread(target=self._run, name=f"step {step}", daemon=True)
+        self.thread.start()
+
+    def overlaps(self, other: Performance) -> bool:
+        """Whether both were under way at one time."""
+        return self.started <= other.ended and other.started <= self.ended
+
+    @runs_on_machine
+    def _run(self) -> None:
+        stage = self._stage
+        if stage.is_over.wait(self.step.at):
+            self.refusal = "the trial has ended"
+            return
+        self.started = time.time()
+        with _excuses_lock:
+            stage.excuses.add(self._effect(), self.started)
+        journal.append(stage.lab.layout, "step", str(self.step))
+        try:
+            self._act()
+        except Violation as violation:
+            self.violation = violation
+        except StepRefused as error:
+            self.refusal = str(error)
+        except BaseException as error:  # the user's step may raise anything, such as pytest's outcomes
+            self.failure = describe(error)
+        self.ended = time.time()
+        if problem := self.refusal or self.failure:
+            journal.append(stage.lab.layout, "step", f"{self.step}: {problem}")
+
+    def _effect(self) -> Effect:
+        if self._declaration is None:
+            return effect_of(self.step, self._stage.inventory)
+        return Effect.NONE if self._declaration.is_harmless else Effect.DISTURBANCE | Effect.OUTAGE | Effect.STALENESS
+
+    def _act(self) -> None:
+        if self._declaration:
+            self._act_as_declared(self._declaration)
+        elif self.step.kind in OPERATIONS:
+            OPERATIONS[self.step.kind](self._stage, self.step)
+        else:
+            self._inject()
+
+    def _act_as_declared(self, declaration: Declaration) -> None:
+        if not inspect.isgeneratorfunction(declaration.function):
+            declaration.function(self._stage.cluster)
+            return
+        with contextmanager(declaration.function)(self._stage.cluster):
+            self._stage.is_over.wait(self.step.duration)
+
+    def _inject(self) -> None:
+        options: dict[str, Any] = dict(self.step.options)
+        try:
+            fault = self._stage.cluster.fault(self.step.kind, self.step.target, **options)
+        except MooringsError as error:
+            raise StepRefused(describe(error)) from None
+        self._stage.is_over.wait(self.step.duration)
+        healing = time.time()
+        try:
+            fault.heal()
+        except MooringsError as error:
+            raise Violation("workloads recover", f"`{self.step}` does not heal: {error}", since=healing) from None

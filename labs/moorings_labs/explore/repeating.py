@@ -1,0 +1,112 @@
+"""Calls a function again and again in a thread, and keeps its recent results."""
+
+from __future__ import annotations
+
+import inspect
+import threading
+import time
+import traceback
+from collections import deque
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+
+from moorings_labs.cluster import CommandFailed
+from moorings_labs.machine_side import runs_on_machine
+
+MAX_TEXT = 2000
+STOP_SECONDS = 5
+
+
+@dataclass(frozen=True, slots=True)
+class Call:
+    """One call, with its times in seconds since the epoch. is_refuted: it has returned False or failed an assertion."""
+
+    started: float
+    ended: float
+    problem: str = ""
+    is_refuted: bool = False
+
+
+def call(function: Callable[[], object]) -> Call:
+    """Return how a call went. It passes if it returns None or something true."""
+    started = time.time()
+    try:
+        result = function()
+    except KeyboardInterrupt:
+        raise
+    except BaseException as error:  # pytest.fail raises no Exception
+        is_refuted = isinstance(error, AssertionError) or type(error).__name__ == "Failed"
+        return Call(started, time.time(), describe(error), is_refuted)
+    if inspect.isawaitable(result) or inspect.isgenerator(result):
+        return Call(started, time.time(), f"it returned {result!r}, whose code has not run", is_refuted=True)
+    if result is None or result:
+        return Call(started, time.time())
+    return Call(started, time.time(), f"it returned {result!r}"[:MAX_TEXT], is_refuted=True)
+
+
+def describe(error: BaseException) -> str:
+    """Return an error in a few lines. A bare `assert` is shown by its source."""
+    if isinstance(error, CommandFailed):
+        return (error.done.stderr.strip() or str(error))[-MAX_TEXT:]
+    if not str(error) and (frames := traceback.extract_tb(error.__traceback__)):
+        return f"{type(error).__name__} at {frames[-1].filename}:{frames[-1].lineno}: {frames[-1].line}"
+    return f"{type(error).__name__}: {error}"[:MAX_TEXT]
+
+
+class Repeater:
+    """The thread is a daemon, because nothing can interrupt a call that hangs."""
+
+    def __init__(self, name: str, function: Callable[[], object], pause: float) -> None:
+        self.name = name
+        self.turn = threading.Lock()
+        """held during each call; hold it to pause the calls"""
+        self._function = function
+        self._pause = max(pause, 0.001)  # lets another thread take the turn
+        self._failures: deque[Call] = deque()
+        self._successes: deque[Call] = deque(maxlen=10)
+        self.last_failure: Call | None = None
+        self._running_since = 0.0
+        self._is_stopped = threading.Event()
+        self._thread = threading.Thread(target=self._run, name=name, daemon=True)
+        self._thread.start()
+
+    @property
+    def has_passed(self) -> bool:
+        """Whether any call has passed."""
+        return bool(self._successes)
+
+    def new_failures(self) -> Iterator[Call]:
+        """Yield each failed call once."""
+        while self._failures:
+            yield self._failures.popleft()
+
+    def obstacle(self, since: float, count: int) -> str:
+        """Return why the last `count` calls have not all begun after a time and passed, or ""."""
+        failure = self.last_failure
+        earliest = max(since, failure.ended if failure else 0)
+        if sum(each.started >= earliest for each in tuple(self._successes)) >= count:
+            return ""
+        if self._running_since and self._running_since < since:
+            return f"{self.name} has not returned for {time.time() - self._running_since:.0f} s"
+        if failure and failure.ended >= since:
+            return f"{self.name}: {failure.problem}"
+        return f"{self.name} has not passed {count} times"
+
+    def stop(self) -> None:
+        """End the calls, and wait briefly for the last."""
+        self._is_stopped.set()
+        self._thread.join(STOP_SECONDS)
+
+    @runs_on_machine
+    def _run(self) -> None:
+        while not self._is_stopped.is_set():
+            with self.turn:
+                self._running_since = time.time()
+                result = call(self._function)
+                self._running_since = 0
+                if result.problem:
+                    self.last_failure = result
+                    self._failures.append(result)
+                else:
+                    self._successes.append(result)
+            self._is_stopped.wait(self._pause)

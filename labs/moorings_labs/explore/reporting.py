@@ -1,0 +1,133 @@
+"""A search's report as text, JSON and JUnit XML. Pure.
+
+Source of the XML: the elements that pytest's --junitxml writes, which CI services read.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from itertools import combinations
+from xml.etree import ElementTree
+
+from moorings_core.terminal.output import printable
+
+from .results import Finding, Report
+from .steps import Step
+
+EXIT_FINDING = 1
+EXIT_OVERLOADED = 3
+
+
+def exit_code(report: Report) -> int:
+    """Return 0 only if the lab was seen to be well after every round."""
+    if report.finding or report.error:
+        return EXIT_FINDING
+    return EXIT_OVERLOADED if report.doubts else 0
+
+
+def text(report: Report) -> str:
+    """Return what was tried, and then the verdict."""
+    lines = [*_coverage(report), *(f"dismissed, since its replay passed: {each}" for each in report.dismissals)]
+    lines += [f"undecided, since its replay failed under overload too: {each}" for each in report.doubts]
+    if report.finding:
+        lines += _finding(report.finding)
+    elif report.doubts:
+        lines.append("no verdict: the machine is overloaded. Stop other work on it, or choose a smaller lab")
+    elif not report.error:
+        lines.append("nothing failed")
+    return "\n".join(map(printable, "\n".join(lines).splitlines()))
+
+
+def _coverage(report: Report) -> list[str]:
+    kinds = Counter[str]()
+    for (variety, _), count in report.tried.items():
+        kinds[variety] += count
+    pairs = sum(pair in report.overlaps for pair in combinations(report.varieties, 2))
+    possible = len(report.varieties) * (len(report.varieties) - 1) // 2
+    lines = [
+        f"seed {report.seed}: {report.steps} steps in {report.rounds} rounds and {report.runs} runs, {report.seconds / 60:.1f} minutes",
+        f"tried {len(kinds)} of {len(report.varieties)} kinds, and {pairs} of their {possible} pairs at the same time (-o json lists them)",
+    ]
+    if kinds:
+        lines.append("  tried: " + ", ".join(f"{kind} ({count})" for kind, count in sorted(kinds.items())))
+    if untried := [variety for variety in report.varieties if variety not in kinds]:
+        lines.append("  not tried: " + ", ".join(untried))
+    lines += [f"  {variety} was refused: {_first_line(why)}" for variety, why in report.refusals.items() if variety in untried]
+    for reason in dict.fromkeys(report.unavailable.values()):
+        names = ", ".join(name for name, why in report.unavailable.items() if why == reason)
+        lines.append(f"  not available: {names}: {_first_line(reason)}")
+    return lines
+
+
+def _finding(finding: Finding) -> list[str]:
+    lengths = finding.lengths
+    lines = [f'run {finding.run}: "{finding.violation.promise}" failed after {lengths[0]} steps; shrinking: {", ".join(map(str, lengths))}']
+    number = 0
+    for index, steps in enumerate(finding.rounds):
+        if index:
+            lines.append("     and once the lab has recovered:")
+        for step in steps:
+            number += 1
+            lines.append(f"  {number}. {step}")
+    lines.append(finding.violation.detail)
+    frequency = f"failed {finding.recurrences} of {finding.repeats} times" if finding.repeats else "not repeated"
+    return [*lines, f"{frequency}; saved as {finding.test}, with its timeline {finding.timeline}"]
+
+
+def _first_line(reason: str) -> str:
+    return reason.partition("\n")[0][:200]
+
+
+def document(report: Report) -> dict[str, object]:
+    """Return the report for JSON."""
+    return {
+        "seed": report.seed,
+        "seconds": round(report.seconds, 1),
+        "runs": report.runs,
+        "rounds": report.rounds,
+        "steps": report.steps,
+        "finding": _finding_document(report.finding) if report.finding else None,
+        "error": report.error,
+        "undecided": report.doubts,
+        "dismissed": report.dismissals,
+        "kinds": report.varieties,
+        "unavailable": report.unavailable,
+        "refusals": report.refusals,
+        "tried": [{"kind": kind, "target": target, "count": count} for (kind, target), count in sorted(report.tried.items())],
+        "overlaps": [{"kinds": list(pair), "count": count} for pair, count in sorted(report.overlaps.items())],
+    }
+
+
+def _finding_document(finding: Finding) -> dict[str, object]:
+    return {
+        "promise": finding.violation.promise,
+        "detail": finding.violation.detail,
+        "run": finding.run,
+        "seconds": round(finding.seconds, 1),
+        "lengths": finding.lengths,
+        "rounds": [list(map(_step_document, steps)) for steps in finding.rounds],
+        "repeats": finding.repeats,
+        "recurrences": finding.recurrences,
+        "test": str(finding.test),
+        "timeline": finding.timeline,
+    }
+
+
+def _step_document(step: Step) -> dict[str, object]:
+    return {"kind": step.kind, "target": step.target, "options": dict(step.options), "at": step.at, "duration": step.duration}
+
+
+def junit(report: Report) -> str:
+    """Return one test case, which fails with a finding, and is an error without a verdict."""
+    is_error = not report.finding and exit_code(report) != 0
+    counts = {"tests": "1", "failures": str(int(bool(report.finding))), "errors": str(int(is_error)), "skipped": "0"}
+    root = ElementTree.Element("testsuites")
+    suite = ElementTree.SubElement(root, "testsuite", counts, name="moorings explore", time=f"{report.seconds:.1f}")
+    case = ElementTree.SubElement(suite, "testcase", classname="moorings.explore", name="search", time=f"{report.seconds:.1f}")
+    if report.finding:
+        failure = ElementTree.SubElement(case, "failure", message=printable(_first_line(str(report.finding.violation))))
+        failure.text = text(report)
+    elif is_error:
+        ElementTree.SubElement(case, "error", message=printable(report.error or "the machine is overloaded"))
+    ElementTree.SubElement(case, "system-out").text = text(report)
+    return ElementTree.tostring(root, encoding="unicode", xml_declaration=True) + "\n"

@@ -1,0 +1,89 @@
+"""What a search was asked to do, and what it has found."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, field
+from itertools import combinations
+from pathlib import Path
+
+from .catalog import Restriction
+from .drawing import Pair, pair_of
+from .performing import Performance
+from .steps import Round
+from .trial import RECOVERY_SECONDS
+from .verdicts import Violation
+
+
+@dataclass(frozen=True, slots=True)
+class Settings:
+    """The options of `moorings explore`. cluster: a file, or its text."""
+
+    cluster: Path | str
+    checks: Path | None
+    seed: int
+    seconds: float
+    results: Path
+    restriction: Restriction = field(default_factory=Restriction)
+    ignore: Collection[str] = ()
+    recovery: float = RECOVERY_SECONDS
+    shrink_seconds: float = 600
+    repeats: int = 5
+
+
+@dataclass(slots=True)
+class Finding:
+    """A broken promise, and the shortest sequence that is known to break it."""
+
+    violation: Violation
+    run: int
+    seconds: float
+    """from the start of the search"""
+    rounds: Sequence[Round]
+    lengths: list[int]
+    """the numbers of steps, from the first failure on"""
+    repeats: int = 0
+    recurrences: int = 0
+    test: Path | None = None
+    timeline: str = ""
+
+
+@dataclass(slots=True)
+class Report:
+    """The result of a search. It is complete up to the moment at which the search ended, for whatever reason."""
+
+    seed: int
+    seconds: float = 0
+    runs: int = 0
+    rounds: int = 0
+    finding: Finding | None = None
+    error: str = ""
+    """why the search could not go on"""
+    doubts: list[str] = field(default_factory=list)
+    """failures on an overloaded machine that a replay has neither confirmed nor cleared"""
+    dismissals: list[str] = field(default_factory=list)
+    """failures on an overloaded machine whose replay has passed"""
+    varieties: list[str] = field(default_factory=list)
+    """the kinds of step that the lab allows"""
+    unavailable: dict[str, str] = field(default_factory=dict)
+    """the others, with the reason"""
+    tried: Counter[Pair] = field(default_factory=Counter)
+    """steps that were taken, by variety and target"""
+    overlaps: Counter[Pair] = field(default_factory=Counter)
+    """pairs of varieties that were under way together"""
+    refusals: dict[str, str] = field(default_factory=dict)
+    """the last reason why a step was not taken or has failed, by variety"""
+
+    @property
+    def steps(self) -> int:
+        """How many steps were taken."""
+        return self.tried.total()
+
+    def add_round(self, performances: Sequence[Performance]) -> None:
+        """Count the steps of a round that has ended."""
+        self.rounds += 1
+        self.refusals |= {each.step.variety: each.refusal or each.failure for each in performances if each.refusal or each.failure}
+        taken = [each for each in performances if each.ended and not each.refusal]
+        self.tried.update((each.step.variety, each.step.target) for each in taken)
+        self.overlaps.update(pair_of(first.step, second.step) for first, second in combinations(taken, 2) if first.overlaps(second))

@@ -1,0 +1,178 @@
+"""The search: runs until the time is over or a promise is broken, then shrinks, repeats and saves that failure."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Callable, Iterator, Sequence
+
+from moorings_core.ports.errors import MooringsError
+from moorings_labs import temporary
+from moorings_labs.host import kubectl_program
+from moorings_labs.lifecycle import lab_lifecycle
+
+from . import availability, catalog, runs, saved_test, shrinking, steps
+from .check_file import CheckFile
+from .drawing import Drawer
+from .results import Finding, Report, Settings
+from .runs import Run
+from .stage import Stage
+from .steps import Round
+from .trial import JUDGES, Trial, load_checks, require_known
+from .verdicts import BadSearch
+
+ROUNDS_PER_RUN = 12
+"""More would find failures that need a long history, but make each replay of one slower"""
+
+
+class Unwell(MooringsError):
+    """A promise is broken before any step, so no failure could be blamed on one."""
+
+
+def validate(settings: Settings) -> CheckFile:
+    """Find the mistakes that need no lab. Raises MooringsError."""
+    checks = load_checks(settings.checks)
+    restriction = settings.restriction
+    names = catalog.names(checks)
+    require_known("step", [*restriction.only, *restriction.skip], names)
+    require_known("judge", settings.ignore, JUDGES)
+    if not any(restriction.allows_kind(name) for name in names if name not in (*catalog.GROUPS, catalog.OWN_GROUP)):
+        raise BadSearch("--only and --skip leave no step")
+    source = str(settings.cluster) if isinstance(settings.cluster, os.PathLike) else "cluster.yaml"
+    config = lab_lifecycle.check(temporary.text_of(settings.cluster), source)
+    if config.machines.pools or config.machines.hosts:
+        raise BadSearch(f"{source} describes machines, and explore needs a lab: replace `machines` by `lab`")
+    try:
+        settings.results.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise BadSearch(f"the results can't be saved in {settings.results}: {error.strerror}") from None
+    if not os.access(settings.results, os.W_OK):
+        raise BadSearch(f"the results can't be saved in {settings.results}: choose another directory with --results")
+    kubectl_program.require()
+    return checks
+
+
+class Search:
+    """`report` is up to date whenever `run` ends, even by an exception."""
+
+    def __init__(self, settings: Settings, say: Callable[[str], None]) -> None:
+        """say: gets lines of progress. Raises MooringsError as `validate`."""
+        self.report = Report(settings.seed)
+        self._checks = validate(settings)
+        self._settings = settings
+        self._say = say
+        self._drawer: Drawer | None = None
+        self._start = time.monotonic()
+
+    def run(self) -> None:
+        """Search, for at least one round. Raises MooringsError, OSError."""
+        report = self.report
+        self._say(f"seed {report.seed}")
+        try:
+            while not report.finding and not (report.runs and self._is_over()):
+                self._run_once()
+            if not report.steps and not report.finding and not report.doubts:
+                raise BadSearch("no step could be taken: " + "; ".join(f"{kind}: {why}" for kind, why in report.refusals.items()))
+            if report.finding:
+                self._shrink(report.finding)
+                self._repeat(report.finding)
+        except BaseException as error:
+            report.error = str(error) or "interrupted"
+            raise
+        finally:
+            report.seconds = self._elapsed()
+
+    def _elapsed(self) -> float:
+        return time.monotonic() - self._start
+
+    def _is_over(self) -> bool:
+        return self._elapsed() >= self._settings.seconds
+
+    def _run_once(self) -> None:
+        report = self.report
+        report.runs += 1
+        run = runs.play(self._settings, self._drawn_rounds, report=report, saves=True)
+        seconds = self._elapsed()
+        if run.violation and run.overload:
+            run = self._cleared(run)
+        if not run.violation:
+            return
+        if not run.rounds:
+            raise Unwell(f"before any step, {run.violation}\nThe lab's timeline: {run.timeline}")
+        length = steps.count(run.rounds)
+        self._say(f'run {report.runs}: "{run.violation.promise}" failed after {length} steps: {run.violation.detail}')
+        report.finding = Finding(run.violation, report.runs, seconds, run.rounds, [length], timeline=run.timeline)
+        self._save(report.finding)
+
+    def _cleared(self, run: Run) -> Run:
+        """Return a replay of a failure that an overload may have caused. It has a violation only if that counts."""
+        text = f"run {self.report.runs}: {run.violation}, while {run.overload}"
+        self._say(f"{text}; replaying it")
+        replay = self._replay(run.rounds, saves=True)
+        if not replay.violation:
+            self.report.dismissals.append(text)
+        elif replay.overload:
+            self.report.doubts.append(text)
+            return Run()
+        return replay
+
+    def _drawn_rounds(self, trial: Trial) -> Iterator[Round]:
+        drawer = self._drawer = self._drawer or self._new_drawer(trial.stage)
+        drawer.begin_run()
+        for _ in range(ROUNDS_PER_RUN):
+            if self.report.rounds and self._is_over():
+                return
+            if not (drawn := drawer.draw()):
+                return
+            minutes, seconds = divmod(int(self._elapsed()), 60)
+            self._say(f"{minutes:3}:{seconds:02} run {self.report.runs}: {' | '.join(map(str, drawn))}")
+            yield drawn
+
+    def _new_drawer(self, stage: Stage) -> Drawer:
+        offer = availability.offer_of(stage, self._checks, self._settings.restriction)
+        self.report.varieties = offer.varieties
+        self.report.unavailable = offer.unavailable
+        return Drawer(self._settings.seed, offer.families, offer.settings)
+
+    def _replay(self, rounds: Sequence[Round], *, saves: bool = False) -> Run:
+        return runs.play(self._settings, lambda trial: rounds, saves=saves)
+
+    def _shrink(self, finding: Finding) -> None:
+        end = self._elapsed() + self._settings.shrink_seconds
+
+        def replay(rounds: Sequence[Round]) -> Sequence[Round] | None:
+            run = self._replay(rounds)
+            recurs = _recurs(run, finding)
+            self._say(
+                f"  shrinking, {'fails' if recurs else 'does not fail'}: {' || '.join(' | '.join(map(str, each)) for each in rounds)}"
+            )
+            return run.rounds if recurs else None
+
+        for rounds in shrinking.shrink(finding.rounds, replay, lambda: self._elapsed() < end):
+            finding.rounds = rounds
+            if steps.count(rounds) < finding.lengths[-1]:
+                finding.lengths.append(steps.count(rounds))
+            self._save(finding)
+
+    def _repeat(self, finding: Finding) -> None:
+        for number in range(1, self._settings.repeats + 1):
+            run = self._replay(finding.rounds, saves=not finding.recurrences)
+            recurs = _recurs(run, finding)
+            self._say(f"  repeat {number}: {run.violation or 'passes'}{run.overload and f', while {run.overload}'}")
+            if run.overload:
+                continue
+            finding.repeats += 1
+            finding.recurrences += recurs
+            if recurs and run.violation and run.timeline:
+                finding.violation = run.violation
+                finding.timeline = run.timeline
+            self._save(finding)
+
+    def _save(self, finding: Finding) -> None:
+        """Save after each improvement, so that a kill loses none."""
+        finding.test = finding.test or saved_test.reserve(self._settings)
+        finding.test.write_text(saved_test.render(self._settings, finding, finding.test), encoding="utf-8")
+
+
+def _recurs(run: Run, finding: Finding) -> bool:
+    return bool(run.violation and run.rounds and not run.overload and run.violation.promise == finding.violation.promise)

@@ -1,0 +1,72 @@
+"""A step of a sequence, as a value. A round is some overlapping steps, after which the lab is healed and judged."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+Value = str | int | float | bool
+
+
+@dataclass(init=False, slots=True)
+class Step:
+    """A fault, an operation, or a step of the check file: `Step("partition", "deploy/shop", peer="svc/db", duration=4)`.
+
+    at: seconds after the start of its round. duration: seconds until it is healed. options: for a fault, those of `lab.fault`.
+    """
+
+    kind: str
+    target: str
+    at: float
+    duration: float
+    options: Mapping[str, Value]
+
+    def __init__(self, kind: str, target: str = "", *, at: float = 0, duration: float = 0, **options: Value) -> None:
+        self.kind = kind
+        self.target = target
+        self.at = at
+        self.duration = duration
+        self.options = options
+
+    def timed(self, at: float, duration: float) -> Step:
+        """Return the same step at other times."""
+        return Step(self.kind, self.target, at=at, duration=duration, **self.options)
+
+    @property
+    def variety(self) -> str:
+        """Its kind, with the program or component that makes it another kind of failure."""
+        part = self.options.get("program") or self.options.get("component")
+        return f"{self.kind} {part}" if part else self.kind
+
+    def __str__(self) -> str:
+        words = [self.kind, self.target]
+        for name, value in self.options.items():
+            flag = f"--{name.replace('_', '-')}"
+            words.append(flag if value is True else f"{flag} {value}")
+        if self.duration:
+            words.append(f"for {self.duration:g}s")
+        if self.at:
+            words.append(f"at +{self.at:g}s")
+        return " ".join(filter(None, words))
+
+    def __repr__(self) -> str:
+        times = {name: value for name, value in (("at", self.at), ("duration", self.duration)) if value}
+        arguments = [_literal(self.kind)]
+        if self.target:
+            arguments.append(_literal(self.target))
+        arguments += [f"{name}={_literal(value)}" for name, value in {**self.options, **times}.items()]
+        return f"Step({', '.join(arguments)})"
+
+
+Round = Sequence[Step]
+
+
+def count(rounds: Sequence[Round]) -> int:
+    """Return the number of steps."""
+    return sum(map(len, rounds))
+
+
+def _literal(value: Value) -> str:
+    """Prefer double quotes, as Python's formatters do."""
+    text = repr(value)
+    return f'"{text[1:-1]}"' if isinstance(value, str) and '"' not in text else text

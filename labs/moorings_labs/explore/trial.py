@@ -1,0 +1,213 @@
+"""Plays rounds of steps in one lab while the judges watch. The search and the tests that it saves both use this."""
+
+from __future__ import annotations
+
+import json
+import os
+import time
+import warnings
+from collections.abc import Callable, Collection, Iterator
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Self
+
+from moorings_core.patience import Deadline
+from moorings_core.polling import Attempts
+from moorings_core.ports.errors import MooringsError
+from moorings_core.suggestions import nearest
+from moorings_labs import journal
+from moorings_labs.cluster import Cluster
+from moorings_labs.faults import kinds
+from moorings_labs.faults.handle import IneffectiveFault
+from moorings_labs.instruments.errors import IncompleteMeasurement
+from moorings_labs.lab import find_lab
+from moorings_labs.outcomes import LabWarning
+
+from . import canaries, check_file, inventory
+from .check_file import CheckFile, Role
+from .excuses import Effect
+from .judges import clear_text, declared, leaks, recovery, status, traffic, writes
+from .judges.judge import Judge
+from .operations import OPERATIONS
+from .performing import Performance
+from .repeating import describe
+from .stage import COMMAND_SECONDS, Stage
+from .steps import Step
+from .verdicts import BadSearch, StepRefused, Violation
+
+JUDGES = ("requests", "policy", "encryption", "volumes", "api", "status", "leaks", "operations")
+"""Those that can be ignored"""
+RECOVERY_SECONDS = 60.0
+START_SECONDS = 120.0
+POLL_SECONDS = 0.25
+HEAL_SECONDS = 120
+MAX_STEP_SECONDS = 3600
+
+
+class Trial:
+    """A `with` block in which a lab is judged. Entering it starts the canaries and the workloads, and waits until all is well.
+
+    checks: the path of a check file. recovery: the seconds that a lab gets after healing. ignore: names of built-in judges.
+    Entering it and `play` raise Violation, which is an AssertionError.
+    """
+
+    def __init__(
+        self,
+        lab: Cluster,
+        checks: str | os.PathLike[str] | None = None,
+        *,
+        recovery: float = RECOVERY_SECONDS,
+        ignore: Collection[str] = (),
+    ) -> None:
+        require_known("judge", ignore, JUDGES)
+        self._checks = load_checks(Path(checks) if checks else None)
+        self._ignored = ignore
+        self._recovery_seconds = recovery
+        self._exits = ExitStack()
+        self._judges: list[Judge] = []
+        self.stage = Stage(lab, find_lab(lab.name))
+        self.performances: list[Performance] = []
+        """those of the last round"""
+
+    def __enter__(self) -> Self:
+        with ExitStack() as exits:
+            exits.enter_context(warnings.catch_warnings())
+            for category in (IneffectiveFault, IncompleteMeasurement, LabWarning):  # drawn faults miss, and take pods away from checks
+                warnings.simplefilter("ignore", category)
+            self._start_canaries()
+            for judge in self._all_judges():
+                self._judges.append(judge)
+                exits.callback(judge.stop)
+            exits.callback(self._heal)
+            self.stage.excuses.add(Effect.DISTURBANCE | Effect.OUTAGE, 0)
+            self._settle(max(START_SECONDS, self._recovery_seconds))
+            self.stage.inventory = inventory.read(self.stage.lab)
+            self._exits = exits.pop_all()
+        return self
+
+    def __exit__(self, *failure: object) -> None:
+        self._exits.close()
+
+    def play(self, *steps: Step) -> None:
+        """Take some steps, each at its time, then heal them and judge the lab. Raises Violation, and StepRefused if none can be taken."""
+        self._require_valid(steps)
+        self.performances = []
+        for judge in self._judges:
+            judge.begin(steps)
+        for step in steps:
+            self.performances.append(Performance(self.stage, step, self._checks.steps.get(step.kind)))
+        self._watch_steps(Deadline(max(step.at + step.duration for step in steps) + 3 * COMMAND_SECONDS))
+        self._settle(self._recovery_seconds)
+        if all(each.refusal for each in self.performances):
+            raise StepRefused("; ".join(f"{each.step}: {each.refusal}" for each in self.performances))
+
+    def _require_valid(self, steps: Collection[Step]) -> None:
+        if not self._judges or self.stage.is_over.is_set() or not steps:
+            raise BadSearch("`play` takes at least one Step, in the block of `with Trial(...)`")
+        require_known("step", [step.kind for step in steps], [*kinds.KINDS, *OPERATIONS, *self._checks.steps])
+        for step in steps:
+            if not (0 <= step.at <= MAX_STEP_SECONDS and 0 <= step.duration <= MAX_STEP_SECONDS):
+                raise BadSearch(f"{step!r}: `at` and `duration` are seconds from 0 to {MAX_STEP_SECONDS}")
+
+    def _storage_classes(self) -> list[str]:
+        classes = sorted(self.stage.lab.config.storage, key=lambda entry: not entry.default)
+        return [] if "volumes" in self._ignored else [entry.name for entry in classes[: canaries.MAX_WRITERS]]
+
+    def _start_canaries(self) -> None:
+        self.stage.cluster.create_namespace(canaries.NAMESPACE)
+        self.stage.cluster.apply("\n---\n".join(map(json.dumps, canaries.objects(self._storage_classes()))), canaries.NAMESPACE)
+
+    def _all_judges(self) -> Iterator[Judge]:
+        """Causes come before their consequences, since the first obstacle names the finding."""
+        stage = self.stage
+        self._recovery = recovery.Recovery(stage)
+        yield self._recovery
+        optional: dict[str, Callable[[Stage], Judge]] = {"requests": traffic.Requests, "api": writes.Api}
+        if stage.lab.config.network.backend not in ("external", "none"):
+            optional |= {"policy": traffic.Policy, "encryption": clear_text.ClearText}
+        yield from (create(stage) for name, create in optional.items() if name not in self._ignored)
+        yield from (writes.Volume(stage, name) for name in self._storage_classes())
+        yield from (declared.Workload(stage, each, "requests" not in self._ignored) for each in self._checks.of(Role.WORKLOAD))
+        yield from (declared.Always(stage, each) for each in self._checks.of(Role.ALWAYS))
+        yield from (declared.Eventually(stage, each) for each in self._checks.of(Role.EVENTUALLY))
+        costly: dict[str, Callable[[Stage], Judge]] = {"status": status.Status, "leaks": leaks.Leaks}
+        yield from (create(stage) for name, create in costly.items() if name not in self._ignored)
+
+    def _watch(self) -> None:
+        for performance in self.performances:
+            if performance.violation:
+                raise performance.violation
+        for judge in self._judges:
+            judge.watch()
+
+    def _watch_steps(self, deadline: Deadline) -> None:
+        for _ in Attempts(deadline, POLL_SECONDS):
+            is_done = not any(each.thread.is_alive() for each in self.performances)
+            self._watch()
+            if is_done:
+                break
+        else:
+            running = [str(each.step) for each in self.performances if each.thread.is_alive()]
+            raise Violation("operations end", f"still running: {', '.join(running)}")
+        first, *others = self.performances
+        if first.failure and not others and "operations" not in self._ignored:
+            raise Violation("operations succeed unless a fault explains it", f"{first.step}: {first.failure}", since=first.started)
+
+    def _settle(self, seconds: float) -> None:
+        """A kubelet's back-off grows with each kill, and is not the workload's fault."""
+        healed = time.time()
+        violation = self._await_recovery(healed, seconds)
+        if violation and self._recovery.back_off:
+            violation = self._await_recovery(healed, self._recovery.back_off + seconds)
+        if violation:
+            raise violation
+        self.stage.excuses.close(time.time())
+        journal.append(self.stage.lab.layout, "step", f"recovered after {time.time() - healed:.1f} s")
+        with ExitStack() as pauses:
+            for judge in self._judges:
+                if isinstance(judge, declared.Workload):
+                    pauses.enter_context(judge.paused())
+            for judge in self._judges:
+                judge.verify()
+        self._watch()
+
+    def _await_recovery(self, healed: float, seconds: float) -> Violation | None:
+        violation = None
+        for _ in Attempts(Deadline(seconds), POLL_SECONDS):
+            self._watch()
+            violation = self._first_obstacle(healed)
+            if violation is None:
+                break
+        return violation
+
+    def _first_obstacle(self, healed: float) -> Violation | None:
+        for judge in self._judges:
+            try:
+                obstacle = judge.obstacle(healed)
+            except (MooringsError, OSError) as error:
+                obstacle = describe(error)
+            if obstacle:
+                return Violation(judge.promise, f"after {time.time() - healed:.0f} s: {obstacle}", since=healed)
+        return None
+
+    def _heal(self) -> None:
+        self.stage.is_over.set()
+        deadline = Deadline(HEAL_SECONDS)
+        for performance in self.performances:
+            performance.thread.join(deadline.remaining)
+
+
+def load_checks(path: Path | None) -> CheckFile:
+    """Return a check file whose steps have names of their own. Raises BadSearch, UnreadableText."""
+    checks = check_file.load(path)
+    if taken := checks.steps.keys() & {*kinds.KINDS, *OPERATIONS}:
+        raise BadSearch(f"{path}: {min(taken)} is a built-in step: give your function another name")
+    return checks
+
+
+def require_known(noun: str, names: Collection[str], known: Collection[str]) -> None:
+    """Raise BadSearch for a name that is not known."""
+    for name in names:
+        if name not in known:
+            hint = f"did you mean {similar}? " if (similar := nearest(name, known)) else ""
+            raise BadSearch(f"unknown {noun} {name[:60]!r}: {hint}Choose from {', '.join(known)}")

@@ -1,0 +1,95 @@
+"""The marker `lab_explore`: a search as a test."""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Sequence
+from pathlib import Path
+
+import pytest
+
+from moorings_core.ports.errors import MooringsError
+from moorings_core.values.durations import flag_seconds
+from moorings_labs.bundled import cluster_files
+from moorings_labs.explore import reporting
+from moorings_labs.explore.catalog import Restriction
+from moorings_labs.explore.results import Settings
+from moorings_labs.explore.search import Search
+from moorings_labs.explore.verdicts import BadSearch
+
+from . import failure_hooks
+
+MAX_SECONDS = 7 * 86400
+MAX_REPEATS = 100
+
+
+def run(item: pytest.Item, marker: pytest.Mark, default_file: str) -> None:
+    """Search, and fail the test unless all was well."""
+    try:
+        search = Search(_settings_of(item, marker, default_file), print)
+        search.run()
+    except MooringsError as error:
+        raise pytest.fail.Exception(f"marker lab_explore: {error}", pytrace=False) from None
+    if reporting.exit_code(search.report):
+        pytest.fail(reporting.text(search.report), pytrace=False)
+    print(reporting.text(search.report))
+
+
+def _settings_of(item: pytest.Item, marker: pytest.Mark, default_file: str) -> Settings:
+    try:
+        return _settings(item, default_file, *marker.args, **marker.kwargs)
+    except TypeError as error:
+        raise BadSearch(str(error).removeprefix("_settings() ")) from None
+
+
+def _settings(
+    item: pytest.Item,
+    default_file: str,
+    /,
+    file: str | Path = "",
+    *,
+    check: str | Path = "",
+    duration: str | float = "10m",
+    seed: int | None = None,
+    only: str | Sequence[str] = (),
+    skip: str | Sequence[str] = (),
+    target: str | Sequence[str] = (),
+    ignore: str | Sequence[str] = (),
+    recovery: str | float = "60s",
+    shrink_for: str | float = "10m",
+    repeat: int = 5,
+) -> Settings:
+    """Paths are relative to the test's file."""
+    here = item.path.parent
+    if not isinstance(repeat, int) or not 0 <= repeat <= MAX_REPEATS or not isinstance(seed, int | None) or (seed or 0) < 0:
+        raise BadSearch(f"`seed` is a whole number from 0, and `repeat` one from 0 to {MAX_REPEATS}")
+    return Settings(
+        cluster=_cluster(here, file or default_file),
+        checks=here / check if check else None,
+        seed=secrets.randbelow(1_000_000) if seed is None else seed,
+        seconds=_seconds("duration", duration),
+        results=failure_hooks.folder_of(item.config).parent,
+        restriction=Restriction(_list(only), _list(skip), _list(target)),
+        ignore=_list(ignore),
+        recovery=_seconds("recovery", recovery),
+        shrink_seconds=_seconds("shrink_for", shrink_for),
+        repeats=repeat,
+    )
+
+
+def _cluster(here: Path, file: str | Path) -> Path | str:
+    if isinstance(file, str) and cluster_files.is_yaml(file):
+        return file
+    is_example = file in cluster_files.by_name() and not (here / file).exists()
+    return cluster_files.find(file if is_example else here / file)
+
+
+def _list(names: str | Sequence[str]) -> list[str]:
+    return [names] if isinstance(names, str) else list(names)
+
+
+def _seconds(name: str, value: str | float) -> float:
+    seconds = flag_seconds(str(value))
+    if seconds is None or not 0 <= seconds <= MAX_SECONDS:
+        raise BadSearch(f"`{name}` is a duration such as '2m', of at most a week, not {value!r}")
+    return seconds
