@@ -147,7 +147,7 @@ def _operations(inventory: Inventory, config: ClusterConfig) -> Iterator[Family]
         backends = [{"backend": backend, **parameters} for backend, parameters in POOLS.items()]
         yield Family("swap-storage", [entry.name], 1 / len(pools), backends, lasts=False)
     own_claims = [claim for claim in inventory.claims if claim.startswith(f"{canaries.NAMESPACE}/")]
-    classes = [{"class": entry.name} for entry in config.storage]
+    classes = [{"storage_class": entry.name} for entry in config.storage]
     yield Family("move", inventory.claims, 0.7, classes, lasts=False)
     yield Family("move", own_claims, 0.7, [{"node": node} for node in inventory.nodes], lasts=False)
     yield Family("backup", inventory.claims, 0.7, lasts=False)

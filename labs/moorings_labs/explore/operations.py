@@ -28,7 +28,8 @@ def words_of(step: Step) -> list[str]:
     """Return the arguments of `moorings` for a swap or a move."""
     if step.kind == "move":
         namespace, _, claim = inventory.split(step.target)
-        return ["volume", "move", claim, "-n", namespace, *(f"--{name}={value}" for name, value in step.options.items()), *KEEP]
+        flags = [f"--{name.removeprefix('storage_')}={value}" for name, value in step.options.items()]
+        return ["volume", "move", claim, "-n", namespace, *flags, *KEEP]
     parameters = [f"--parameter={name}={value}" for name, value in step.options.items() if name != "backend"]
     if step.kind == "swap-storage":
         return ["swap", "storage", step.target, str(step.options["backend"]), *parameters, "--allow-unowned-pods", *KEEP]
