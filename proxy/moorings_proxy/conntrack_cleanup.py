@@ -1,10 +1,11 @@
-"""Conntrack cleanup: finds stale UDP and SCTP flows, whose endpoint no longer serves. Pure.
+"""Conntrack cleanup: finds stale flows, whose endpoint no longer serves. Pure.
 
-Such a flow keeps the endpoint it was given for as long as packets come, so a client with a fixed port would talk to a deleted pod
+A UDP or SCTP flow keeps the endpoint it was given for as long as packets come, so a client with a fixed port would talk to a deleted pod
 forever. A flow to a virtual address is stale if its replies come from no endpoint of that address: from a removed endpoint, or from
 none, because the flow is older than the service. That includes services that have no endpoint left. TCP connections end by themselves,
-and outlive the endpoint's membership in the service.
-Source: upstream pkg/proxy/conntrack/cleanup.go.
+and outlive the endpoint's membership in the service. But an attempt that got no reply is tracked for two minutes, and a new connection
+from the same port follows it to the endpoint that has gone.
+Source: upstream pkg/proxy/conntrack/cleanup.go; kubernetes issue 101607.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from moorings_core.ports.proxy import ServiceEntry, ServicePort
 from .endpoint_slots import EndpointSlots, serving
 
 UDP, SCTP = 17, 132
+TCP = 6
 PROTOCOLS = {"UDP": UDP, "SCTP": SCTP}
 
 
@@ -88,10 +90,19 @@ def stale(flows: Iterable[Flow], wanted: Wanted, node_addresses: Collection[str]
     return found
 
 
-def _frontends(entry: ServiceEntry | None) -> dict[Frontend, ServicePort]:
+def stale_attempts(unanswered: Collection[Flow], entries: Iterable[ServiceEntry | None], node_addresses: Collection[str]) -> list[Flow]:
+    """Return those of some unanswered TCP flows that lead to no endpoint of their Service, if that is one of `entries`."""
+    ports = {flow.original.destination_port for flow in unanswered}
+    wanted: Wanted = {}
+    for entry in entries:
+        wanted |= {frontend: _targets(port) for frontend, port in _frontends(entry, {"TCP": TCP}).items() if frontend.port in ports}
+    return stale(unanswered, wanted, node_addresses)
+
+
+def _frontends(entry: ServiceEntry | None, protocols: Mapping[str, int] = PROTOCOLS) -> dict[Frontend, ServicePort]:
     found = {}
     for port in entry.ports if entry else ():
-        protocol = PROTOCOLS.get(port.protocol)
+        protocol = protocols.get(port.protocol)
         if protocol is None:
             continue
         for address in (*entry.cluster_ips, *entry.external_ips, *entry.load_balancer_ips) if entry else ():

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import socket
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import ExitStack, closing
 from itertools import product
 from typing import TypeVar
@@ -17,7 +17,7 @@ from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import Delta, ProxySettings, ServiceEntry, Table
 from moorings_core.threads import run_to_completion
 from moorings_proxy import conntrack_limit
-from moorings_proxy.conntrack_cleanup import PROTOCOLS, Wanted, has_node_ports, stale, suspects
+from moorings_proxy.conntrack_cleanup import PROTOCOLS, Wanted, has_node_ports, stale, stale_attempts, suspects
 from moorings_proxy.packed_table import PackedTable
 
 from .family_table import FamilyTable
@@ -29,6 +29,8 @@ INLINE = 8
 """A change of so few services is committed on the event loop: it takes less time than a thread's wake-up."""
 ONE_BY_ONE = 32
 """Up to so many frontends the kernel filters flows by address and port; beyond, one pass over all flows is cheaper."""
+SWEEP_SECONDS = 1.0
+"""Between a change and the search for stale TCP attempts. Live endpoints have replied by then, and many changes share one pass."""
 
 
 class NftablesProxy:
@@ -46,6 +48,8 @@ class NftablesProxy:
         self._families: Sequence[FamilyTable] = self._make_families()
         self._entries = PackedTable()
         self._before: dict[Key, ServiceEntry | None] = {}
+        self._unswept: set[Key] = set()
+        self._sweeper: asyncio.Task[None] | None = None
         self._nodes = frozenset[str]()
         self._turn = asyncio.Lock()
         self._foreign: int | None = None
@@ -92,10 +96,23 @@ class NftablesProxy:
                     await run_to_completion(family.change, delta)
 
     async def flush_conntrack(self, delta: Delta) -> int:
-        """Delete UDP and SCTP flows that the services in delta, as they were before, no longer lead anywhere."""
+        """Delete UDP and SCTP flows that the services in delta, as they were before, no longer lead anywhere; TCP attempts follow."""
+        self._unswept.update(delta)
+        if self._sweeper is None or self._sweeper.done():
+            self._sweeper = asyncio.create_task(self._sweep())
         before = {name: self._before.pop(name, None) for name in delta}
         wanted = suspects(before, delta)
         return await asyncio.to_thread(flush, self._conntrack, wanted, self._settings.netns, self._nodes) if wanted else 0
+
+    async def _sweep(self) -> None:
+        while self._unswept:
+            await asyncio.sleep(SWEEP_SECONDS)
+            entries = map(self._entries.get, self._unswept)
+            self._unswept = set()
+            try:
+                await asyncio.to_thread(_delete_stale_attempts, entries, self._settings.netns, self._nodes)
+            except OSError as error:
+                log.warning("deleting stale TCP attempts failed", error=str(error))
 
     async def verify(self) -> int:
         """Repair changes by other programs."""
@@ -130,6 +147,8 @@ class NftablesProxy:
 
     async def close(self) -> None:
         """Close the sockets, when the thread of a change that was cancelled is done with them."""
+        if self._sweeper:
+            self._sweeper.cancel()
         await run_to_completion(self._sockets.close)
 
 
@@ -146,6 +165,13 @@ def flush(conntrack: Conntrack, wanted: Wanted, netns: str | None, nodes: frozen
             for frontend in mine:
                 flows += conntrack.flows(family, protocol, frontend.address, frontend.port)
     return conntrack.delete(stale(flows, wanted, local))
+
+
+def _delete_stale_attempts(entries: Iterable[ServiceEntry | None], netns: str | None, nodes: frozenset[str]) -> None:
+    """It has a socket of its own, because it runs beside `flush`. The entries are read only if there is an attempt."""
+    with closing(Conntrack(netns)) as conntrack:
+        if unanswered := conntrack.unanswered():
+            conntrack.delete(stale_attempts(unanswered, entries, _local_addresses(netns) | nodes))
 
 
 def _local_addresses(netns: str | None) -> frozenset[str]:
