@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections import Counter
 from pathlib import Path
 
-from moorings_cni.journal import Journal
 from moorings_core.kernel.rtnetlink import connect
 from moorings_labs import layout
 from moorings_labs.cluster import Cluster
+from moorings_labs.explore.judges.leaks import allocated_addresses
 from moorings_labs.host import cgroups, leak_check
 from moorings_labs.node import node_processes
 
@@ -33,16 +33,10 @@ def _of_node(place: layout.Layout, node: str) -> dict[str, int]:
     commands = [node_processes.command_line(pid).decode() for pid in cgroups.members(place.cgroup, node)]
     return {
         "links": links,
-        "addresses": _addresses(agent / "cni/attachments.journal"),
+        "addresses": allocated_addresses(place, node),
         "mounts": sum(mounts.count(path) for path in ("/rootfs ", "/netns/cni-", "/kubelet/pods/")),
         "pod directories": len(list(agent.glob("pods/*"))),
         "volume files": len(list(agent.glob("volumes/*/volumes/*"))),
         "shims": sum("containerd-shim" in command for command in commands),
         "containers": sum(command.startswith("httpd") for command in commands),
     }
-
-
-def _addresses(journal: Path) -> int:
-    entries = Journal(journal).load()
-    added = {tuple(entry["add"]["key"]) for entry in entries if "add" in entry}
-    return len(added - {tuple(entry["delete"]) for entry in entries if "delete" in entry})

@@ -34,7 +34,7 @@ class Offer:
     @property
     def varieties(self) -> list[str]:
         """Those of all steps."""
-        return sorted({step.variety for step in _steps(self.families)})
+        return sorted({family.variety for family in self.families})
 
 
 def offer_of(stage: Stage, checks: CheckFile, restriction: Restriction) -> Offer:

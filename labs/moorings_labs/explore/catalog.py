@@ -35,6 +35,8 @@ GROUPS = {
     "operations": ("delete-pod", "rollout", "drain", "swap-network", "swap-proxy", "swap-storage", "move", "backup"),
 }
 """All built-in kinds. Disk faults need a node with `disk`"""
+PROGRAMS = ("server", "agent", "containerd", "ceph-mon", "ceph-osd")
+VARIETIES = (*(f"{kind}-{program}" for kind in ("kill", "freeze") for program in PROGRAMS), "flush-cni", "flush-proxy")
 OWN_GROUP = "own"
 NETWORKS = ("vxlan", "routed", "wireguard")
 PROXIES = ("nftables", "ebpf", "ipvs")
@@ -56,6 +58,11 @@ class Family:
     peers: Sequence[str] = ()
     lasts: bool = True
 
+    @property
+    def variety(self) -> str:
+        """That of all its steps."""
+        return self.step("", next(iter(self.variants), {})).variety
+
     def step(self, target: str, options: Options) -> Step:
         """Return one of its steps, without times."""
         step = Step(self.kind, target)
@@ -65,15 +72,15 @@ class Family:
 
 @dataclass(frozen=True, slots=True)
 class Restriction:
-    """The kinds or groups to draw, by default all; those to leave out; and patterns of targets."""
+    """The groups, kinds or varieties to draw, by default all; those to leave out; and patterns of targets."""
 
     only: Collection[str] = ()
     skip: Collection[str] = ()
     targets: Collection[str] = ()
 
-    def allows_kind(self, kind: str) -> bool:
+    def allows_kind(self, kind: str, variety: str = "") -> bool:
         """Whether steps of a kind are wanted."""
-        names = {kind, next((group for group, members in GROUPS.items() if kind in members), OWN_GROUP)}
+        names = {kind, variety or kind, next((group for group, members in GROUPS.items() if kind in members), OWN_GROUP)}
         return names.isdisjoint(self.skip) and (not self.only or not names.isdisjoint(self.only))
 
     def allows_target(self, target: str) -> bool:
@@ -83,14 +90,14 @@ class Restriction:
 
 def names(checks: CheckFile) -> list[str]:
     """Return all that a restriction can name."""
-    return [*GROUPS, OWN_GROUP, *(kind for members in GROUPS.values() for kind in members), *checks.steps]
+    return [*GROUPS, OWN_GROUP, *(kind for members in GROUPS.values() for kind in members), *VARIETIES, *checks.steps]
 
 
 def families(inventory: Inventory, config: ClusterConfig, checks: CheckFile, restriction: Restriction) -> list[Family]:
     """Return the families that have a wanted target in a lab."""
     own = [Family(kind, [""], 3, lasts=inspect.isgeneratorfunction(each.function)) for kind, each in checks.steps.items()]
     everything = [*_network(inventory), *_disks(inventory), *_processes(inventory), *_operations(inventory, config), *own]
-    wanted = [family for family in everything if restriction.allows_kind(family.kind)]
+    wanted = [family for family in everything if restriction.allows_kind(family.kind, family.variety)]
     narrowed = [replace(family, targets=list(filter(restriction.allows_target, family.targets))) for family in wanted]
     return [family for family in narrowed if family.targets and family.variants]
 
@@ -124,7 +131,8 @@ def _processes(inventory: Inventory) -> Iterator[Family]:
     yield Family("freeze", inventory.machines, 1.5)
     yield Family("memory", inventory.nodes, 0.3)
     yield Family("clock", inventory.machines, 0.3)
-    yield Family("flush", inventory.nodes, 1, ({"component": "cni"}, {"component": "proxy"}), lasts=False)
+    for component in ("cni", "proxy"):
+        yield Family("flush", inventory.nodes, 0.5, ({"component": component},), lasts=False)
     programs = [("server", inventory.servers, 1), ("agent", inventory.nodes, 1.5), ("containerd", inventory.nodes, 0.5)]
     if inventory.has_ceph:
         programs += [("ceph-mon", ("ceph",), 0.5), ("ceph-osd", ("ceph",), 0.5)]

@@ -13,6 +13,7 @@ from .inventory import Inventory
 from .steps import Step
 
 SEAMLESS = ("swap-network", "swap-proxy")
+RESTARTING = ("kill", "power-cut", "io-error", "clock")
 STORAGE_OPERATIONS = ("swap-storage", "move", "backup")
 
 
@@ -30,6 +31,8 @@ class Effect(Flag):
     """the canaries' endpoints change"""
     FLUSH = auto()
     """a node's rules are deleted"""
+    RESTART = auto()
+    """an agent ends, and with it the guard of those rules"""
 
 
 class Subject(Enum):
@@ -67,9 +70,10 @@ def _effect_on_machine(step: Step, inventory: Inventory) -> Effect:
         return Effect.NONE
     if program == "server" or (step.target in inventory.servers and step.target not in inventory.nodes):
         return Effect.STALENESS
+    restart = Effect.RESTART if step.kind in RESTARTING and program != "containerd" else Effect.NONE
     if (program or step.kind == "clock") and not (inventory.has_short_timers and step.duration):
-        return Effect.STALENESS
-    return Effect.STALENESS | Effect.OUTAGE
+        return Effect.STALENESS | restart
+    return Effect.STALENESS | Effect.OUTAGE | restart
 
 
 def subjects_of(effects: Effect) -> set[Subject]:
@@ -78,7 +82,7 @@ def subjects_of(effects: Effect) -> set[Subject]:
         Subject.APPLICATION: Effect.DISTURBANCE in effects,
         Subject.CANARIES: Effect.OUTAGE in effects or (Effect.STALENESS | Effect.CHURN) in effects,
         Subject.DNS_QUERY: Effect.STALENESS in effects,
-        Subject.RULES: (Effect.FLUSH | Effect.STALENESS) in effects,
+        Subject.RULES: (Effect.FLUSH | Effect.RESTART) in effects,
     }
     return {subject for subject, applies in rules.items() if applies}
 

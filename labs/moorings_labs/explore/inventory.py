@@ -49,7 +49,7 @@ class Inventory:
 
 def read(lab: Lab) -> Inventory:
     """Return the inventory of a healthy lab. Raises LabError."""
-    nodes = tuple(node.name for node in lab.config.lab.nodes if "node" in node.roles)
+    nodes = nodes_of(lab)
     topology = lab.topology
     devices = (*(device.name for device in topology.of_kind("host", "router")), *topology.racks)
     workloads = dict(_workloads(lab))
@@ -70,6 +70,11 @@ def read(lab: Lab) -> Inventory:
         claims=tuple(sorted(_name("pvc", claim) for claim in claims)),
         has_short_timers=lab.config.lab.profile == "fast",
     )
+
+
+def nodes_of(lab: Lab) -> tuple[str, ...]:
+    """Return the machines that run pods."""
+    return tuple(node.name for node in lab.config.lab.nodes if "node" in node.roles)
 
 
 def split(target: str) -> tuple[str, str, str]:

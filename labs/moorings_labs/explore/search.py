@@ -33,15 +33,16 @@ def validate(settings: Settings) -> CheckFile:
     """Find the mistakes that need no lab. Raises MooringsError."""
     checks = load_checks(settings.checks)
     restriction = settings.restriction
-    names = catalog.names(checks)
-    require_known("step", [*restriction.only, *restriction.skip], names)
+    require_known("step", [*restriction.only, *restriction.skip], catalog.names(checks))
     require_known("judge", settings.ignore, JUDGES)
-    if not any(restriction.allows_kind(name) for name in names if name not in (*catalog.GROUPS, catalog.OWN_GROUP)):
-        raise BadSearch("--only and --skip leave no step")
+    if restriction.only and set(restriction.only) <= set(restriction.skip):
+        raise BadSearch("--skip leaves out all that --only names")
     source = str(settings.cluster) if isinstance(settings.cluster, os.PathLike) else "cluster.yaml"
     config = lab_lifecycle.check(temporary.text_of(settings.cluster), source)
     if config.machines.pools or config.machines.hosts:
         raise BadSearch(f"{source} describes machines, and explore needs a lab: replace `machines` by `lab`")
+    if not any("node" in node.roles for node in config.lab.nodes):
+        raise BadSearch(f"{source} has no node that runs pods: add one to `lab.nodes`")
     try:
         settings.results.mkdir(parents=True, exist_ok=True)
     except OSError as error:

@@ -36,7 +36,7 @@ class Step:
     def variety(self) -> str:
         """Its kind, with the program or component that makes it another kind of failure."""
         part = self.options.get("program") or self.options.get("component")
-        return f"{self.kind} {part}" if part else self.kind
+        return f"{self.kind}-{part}" if part else self.kind
 
     def __str__(self) -> str:
         words = [self.kind, self.target]

@@ -11,11 +11,14 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Self
 
+from moorings_core.client.resources import NAMESPACES
 from moorings_core.patience import Deadline
 from moorings_core.polling import Attempts
 from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.objects import name_of
 from moorings_core.suggestions import nearest
 from moorings_labs import journal
+from moorings_labs.access import api_objects
 from moorings_labs.cluster import Cluster
 from moorings_labs.faults import kinds
 from moorings_labs.faults.handle import IneffectiveFault
@@ -114,8 +117,12 @@ class Trial:
         return [] if "volumes" in self._ignored else [entry.name for entry in classes[: canaries.MAX_WRITERS]]
 
     def _start_canaries(self) -> None:
-        self.stage.cluster.create_namespace(canaries.NAMESPACE)
-        self.stage.cluster.apply("\n---\n".join(map(json.dumps, canaries.objects(self._storage_classes()))), canaries.NAMESPACE)
+        """Those of an earlier trial have stayed, for the folder of its failure."""
+        cluster = self.stage.cluster
+        if canaries.NAMESPACE in map(name_of, api_objects.list_of(self.stage.lab, NAMESPACES)):
+            cluster.delete("namespace", canaries.NAMESPACE)
+        cluster.create_namespace(canaries.NAMESPACE)
+        cluster.apply("\n---\n".join(map(json.dumps, canaries.objects(self._storage_classes()))), canaries.NAMESPACE)
 
     def _all_judges(self) -> Iterator[Judge]:
         """Causes come before their consequences, since the first obstacle names the finding."""

@@ -9,6 +9,10 @@ class InstrumentError(MooringsError):
     """An instrument has no result."""
 
 
+class NothingSent(InstrumentError):
+    """A load has not sent its first request."""
+
+
 class BadArgument(InstrumentError):
     """An argument is malformed or out of range; nothing was started."""
 

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import time
+
 from moorings_core.client.resources import NODES
 from moorings_core.ports.network import ACCEPTS
 from moorings_core.ports.objects import annotation_of
 from moorings_labs.access import api_objects
+from moorings_labs.explore.excuses import Subject
 from moorings_labs.explore.stage import Stage
 from moorings_labs.explore.steps import Round
 from moorings_labs.explore.verdicts import Violation
@@ -32,8 +35,7 @@ class ClearText(Judge):
         lab = self.stage.lab
         nodes = [node for node in api_objects.list_of(lab, NODES) if annotation_of(node, ACCEPTS)]
         is_protected = nodes and all(annotation_of(node, ACCEPTS) == "wireguard" for node in nodes)
-        has_unguarded_flush = len(steps) > 1 and any(step.kind == "flush" for step in steps)
-        if not is_protected or has_unguarded_flush or any(step.kind == "swap-network" for step in steps):
+        if not is_protected or any(step.kind == "swap-network" for step in steps):
             self.stop()
         elif not self._captures:
             expression = " or ".join([*(f"dst net {cidr}" for cidr in lab.config.network.pod_cidrs), VXLAN])
@@ -42,9 +44,12 @@ class ClearText(Judge):
 
     def watch(self) -> None:
         """Look for a packet."""
-        for capture in self._captures:
-            if len(capture):
-                raise Violation(self.promise, f"on {capture[0].sniffed_on}: {capture[0].summary()}", is_certain=True)
+        packet = next((capture[0] for capture in self._captures if len(capture)), None)
+        if packet is None:
+            return
+        if not self.stage.excuses.explain(Subject.RULES, float(packet.time), time.time()):
+            raise Violation(self.promise, f"on {packet.sniffed_on}: {packet.summary()}", is_certain=True)
+        self.stop()
 
     def stop(self) -> None:
         """End the captures."""

@@ -28,8 +28,7 @@ class Leaks(Judge):
         """Return what is left over."""
         lab = self.stage.lab
         pods = set(map(uid_of, api_objects.list_of(lab, PODS)))
-        nodes = [node.name for node in lab.config.lab.nodes if "node" in node.roles]
-        return "; ".join([*(leak for node in nodes for leak in _of_node(lab, node, pods)), *_of_volumes(lab)])
+        return "; ".join([*(leak for node in self.stage.inventory.nodes for leak in _of_node(lab, node, pods)), *_of_volumes(lab)])
 
 
 def allocated_addresses(layout: Layout, node: str) -> int:

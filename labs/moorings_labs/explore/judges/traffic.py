@@ -8,11 +8,11 @@ from contextlib import suppress
 
 from moorings_core.ports.errors import MooringsError
 from moorings_labs import endpoints
-from moorings_labs.explore import canaries
+from moorings_labs.explore import canaries, inventory
 from moorings_labs.explore.excuses import Subject
 from moorings_labs.explore.stage import Stage
 from moorings_labs.explore.verdicts import Violation
-from moorings_labs.instruments.errors import InstrumentError
+from moorings_labs.instruments.errors import InstrumentError, NothingSent
 from moorings_labs.instruments.loads.load import Load
 from moorings_labs.instruments.loads.report import Failure, Report
 from moorings_labs.instruments.loads.traffic import Traffic
@@ -58,10 +58,11 @@ class _Source:
             return None
         try:
             return self._load.report
+        except NothingSent:
+            return None
         except InstrumentError as error:
-            if "no request was sent" not in str(error):
-                self.error = str(error)
-                self.stop()
+            self.error = str(error)
+            self.stop()
             return None
 
     def stop(self) -> None:
@@ -78,8 +79,7 @@ class Requests(Judge):
 
     def __init__(self, stage: Stage) -> None:
         super().__init__(stage)
-        nodes = [node.name for node in stage.lab.config.lab.nodes if "node" in node.roles]
-        self._sources = [_Source(stage, node, (CONNECTIONS, STREAM, QUERIES)) for node in nodes[:MAX_SOURCES]]
+        self._sources = [_Source(stage, node, (CONNECTIONS, STREAM, QUERIES)) for node in inventory.nodes_of(stage.lab)[:MAX_SOURCES]]
         self._last_trouble = time.time()
         self._trouble = "no request was sent"
         self._lost_queries: list[str] = []
@@ -141,8 +141,7 @@ class Policy(Judge):
 
     def __init__(self, stage: Stage) -> None:
         super().__init__(stage)
-        node = next(node.name for node in stage.lab.config.lab.nodes if "node" in node.roles)
-        self._source = _Source(stage, node, (DENIED,))
+        self._source = _Source(stage, inventory.nodes_of(stage.lab)[0], (DENIED,))
         self._answered = 0
         self._last_look = time.time()
 

@@ -12,7 +12,14 @@ from moorings_core.polling import Attempts
 from moorings_labs import journal
 from moorings_labs.endpoints import Endpoint
 from moorings_labs.instruments import names, sources
-from moorings_labs.instruments.errors import BadArgument, IncompleteMeasurement, InstrumentError, InstrumentTimeout, require_range
+from moorings_labs.instruments.errors import (
+    BadArgument,
+    IncompleteMeasurement,
+    InstrumentError,
+    InstrumentTimeout,
+    NothingSent,
+    require_range,
+)
 from moorings_labs.instruments.measurement import Measurement
 from moorings_labs.instruments.worker import Worker
 from moorings_labs.lab import Lab
@@ -74,7 +81,7 @@ class Load(Measurement):
         """All figures at one moment."""
         report = self._worker.report()
         if not report.sent:
-            raise InstrumentError(f"load of {self._title}: no request was sent, so there is no result")
+            raise NothingSent(f"load of {self._title}: no request was sent, so there is no result")
         return report
 
     @property
