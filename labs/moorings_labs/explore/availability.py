@@ -3,24 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 
-from moorings_labs.cluster import CommandFailed
 from moorings_labs.host import doctor
+from moorings_labs.lifecycle import cluster_needs
 
 from . import catalog
 from .catalog import Family, Restriction
 from .check_file import CheckFile
 from .drawing import setting_of
-from .operations import words_of
+from .operations import swap_of
 from .stage import Stage
 from .steps import Step
 from .verdicts import BadSearch
 
 NEEDS = {"backup": "restic", "clock": "libfaketime"}
 """The checks of `moorings doctor`, by the kind that depends on them"""
-DRY_RUNS = 2
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +48,7 @@ def offer_of(stage: Stage, checks: CheckFile, restriction: Restriction) -> Offer
     settings |= {f"storage {entry.name}": entry.backend for entry in config.storage}
     unavailable = {kind: reason for kind, reason in _missing(stage) if restriction.allows_kind(kind)}
     families = [family for family in catalog.families(inventory, config, checks, restriction) if family.kind not in unavailable]
-    unavailable |= _refused_swaps(stage, families, settings)
+    unavailable |= _refused_swaps(stage, families)
     families = [narrowed for family in families if (narrowed := _without(family, unavailable))]
     targets = (*inventory.workloads, *inventory.machines, *inventory.devices, *inventory.claims)
     known = [*targets, *(step.target for step in _steps(families))]
@@ -72,17 +70,15 @@ def _missing(stage: Stage) -> Iterator[tuple[str, str]]:
             yield kind, problem
 
 
-def _refused_swaps(stage: Stage, families: list[Family], settings: dict[str, str]) -> dict[str, str]:
-    def refusal(step: Step) -> str:
-        try:
-            stage.moorings(*words_of(step), "--dry-run")
-        except CommandFailed as failure:
-            return failure.done.stderr.strip().rpartition("moorings: ")[2] or "refused"
-        return ""
-
-    swaps = [step for step in _steps(families) if (setting := setting_of(step)) and setting not in settings.items()]
-    with ThreadPoolExecutor(DRY_RUNS) as pool:
-        return {str(step): reason for step, reason in zip(swaps, pool.map(refusal, swaps), strict=True) if reason}
+def _refused_swaps(stage: Stage, families: list[Family]) -> dict[str, str]:
+    """Ask as `up` would. What only the running cluster knows is refused when the step is taken."""
+    text = stage.lab.layout.cluster_file.read_text()
+    reasons = {}
+    for step in filter(setting_of, _steps(families)):
+        section, choice = swap_of(step)
+        if section.read(text).backend != choice.backend and (reason := cluster_needs.refusal(section.write(text, choice), "lab")):
+            reasons[str(step)] = reason
+    return reasons
 
 
 def _without(family: Family, refused: dict[str, str]) -> Family | None:

@@ -9,7 +9,7 @@ from contextlib import suppress
 
 from moorings_core.client import resources
 from moorings_core.config import cluster_map
-from moorings_core.swaps.choice import Section
+from moorings_core.swaps.choice import Choice, Section
 from moorings_labs import endpoints
 from moorings_labs.cluster import CommandFailed, WaitTimeout
 
@@ -24,34 +24,41 @@ KEEP = ("--keep", "1s")
 """Old volumes go at once, so that the judges can tell a leak"""
 
 
-def words_of(step: Step) -> list[str]:
-    """Return the arguments of `moorings` for a swap or a move."""
-    if step.kind == "move":
-        namespace, _, claim = inventory.split(step.target)
-        flags = [f"--{name.removeprefix('storage_')}={value}" for name, value in step.options.items()]
-        return ["volume", "move", claim, "-n", namespace, *flags, *KEEP]
-    parameters = [f"--parameter={name}={value}" for name, value in step.options.items() if name != "backend"]
+def swap_of(step: Step) -> tuple[Section, Choice]:
+    """Return what a swap changes, and to what. A step of storage names its class, and the others their backend."""
+    parameters = {name: value for name, value in step.options.items() if name != "backend"}
     if step.kind == "swap-storage":
-        return ["swap", "storage", step.target, str(step.options["backend"]), *parameters, "--allow-unowned-pods", *KEEP]
-    return ["swap", PORTS[step.kind], step.target, *parameters]
+        return Section("storage", step.target), Choice(str(step.options["backend"]), parameters)
+    return Section(PORTS[step.kind]), Choice(step.target, parameters)
 
 
 def _swap(stage: Stage, step: Step) -> None:
-    stage.moorings(*words_of(step))
-    section = Section(PORTS[step.kind], step.target if step.kind == "swap-storage" else "")
-    wanted = step.options.get("backend", step.target)
+    section, choice = swap_of(step)
+    words = [choice.backend, *(f"--parameter={name}={value}" for name, value in choice.parameters.items())]
+    if section.name:
+        words = [section.name, *words, "--allow-unowned-pods", *KEEP]
+    _run_unless_refused(stage, "swap", section.port, *words)
     stored = stage.cluster.get("configmap", cluster_map.NAME, "-n", cluster_map.NAMESPACE)["data"][cluster_map.FILE]
-    if (backend := section.read(stored).backend) != wanted:
+    if (backend := section.read(stored).backend) != choice.backend:
         raise Violation("operations do what they report", f"`{step}` has succeeded, but the cluster has {backend}", is_certain=True)
 
 
 def _move(stage: Stage, step: Step) -> None:
-    words = words_of(step)
+    namespace, _, claim = inventory.split(step.target)
+    flags = [f"--{name.removeprefix('storage_')}={value}" for name, value in step.options.items()]
+    _run_unless_refused(stage, "volume", "move", claim, "-n", namespace, *flags, *KEEP)
+
+
+def _run_unless_refused(stage: Stage, *words: str) -> None:
+    """A command has been refused, and has not failed, if its dry run fails too."""
     try:
-        stage.moorings(*words, "--dry-run")
+        stage.moorings(*words)
     except CommandFailed as failure:
-        raise StepRefused(failure.done.stderr.strip()) from None
-    stage.moorings(*words)
+        try:
+            stage.moorings(*words, "--dry-run")
+        except CommandFailed:
+            raise StepRefused(failure.done.stderr.strip()) from None
+        raise
 
 
 def _rollout(stage: Stage, step: Step) -> None:

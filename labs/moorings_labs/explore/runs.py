@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 
 from moorings_labs import temporary
 from moorings_labs.cluster import Cluster
+from moorings_labs.lab import find_lab
 from moorings_labs.picture.timeline_page import Failure
 from moorings_labs.pytest_support import failure_folder
 
@@ -35,10 +36,10 @@ class Run:
 def play(settings: Settings, source: Callable[[Trial], Iterable[Round]], *, report: Report | None = None, saves: bool = False) -> Run:
     """Play rounds until one fails. report: counts them. saves: keep the folder of a failure. Raises MooringsError, OSError."""
     run = Run()
-    meter = Meter()
     with ExitStack() as exits:
-        exits.callback(meter.stop)
         cluster = exits.enter_context(_lab(settings, run))
+        meter = Meter(find_lab(cluster.name))
+        exits.callback(meter.stop)
         started = time.time()
         try:
             with Trial(cluster, settings.checks, recovery=settings.recovery, ignore=settings.ignore) as trial:

@@ -22,6 +22,7 @@ from moorings_labs.access import api_objects
 from moorings_labs.cluster import Cluster
 from moorings_labs.faults import kinds
 from moorings_labs.faults.handle import IneffectiveFault
+from moorings_labs.host import cgroups
 from moorings_labs.instruments.errors import IncompleteMeasurement
 from moorings_labs.lab import find_lab
 from moorings_labs.outcomes import LabWarning
@@ -45,6 +46,8 @@ START_SECONDS = 120.0
 POLL_SECONDS = 0.25
 HEAL_SECONDS = 120
 MAX_STEP_SECONDS = 3600
+CPU_WEIGHT = 4
+"""A starting server takes nearly all of its lab's share, so beside other work the pods would get none"""
 
 
 class Trial:
@@ -77,6 +80,7 @@ class Trial:
             exits.enter_context(warnings.catch_warnings())
             for category in (IneffectiveFault, IncompleteMeasurement, LabWarning):  # drawn faults miss, and take pods away from checks
                 warnings.simplefilter("ignore", category)
+            cgroups.weigh(self.stage.lab.layout.cgroup, CPU_WEIGHT)
             self._start_canaries()
             for judge in self._all_judges():
                 self._judges.append(judge)

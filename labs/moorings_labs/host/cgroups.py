@@ -52,6 +52,12 @@ def make(lab: str, node: str, cpu: float = 0, memory: int = 0, *, first: bool = 
     return found
 
 
+def weigh(lab: str, factor: int) -> None:
+    """Give a whole lab as much CPU time as so many busy processes get. By default it counts as one."""
+    for hierarchy in _hierarchies():
+        _write(hierarchy / lab, {"cpu.shares": str(SHARES * factor), "cpu.weight": str(WEIGHT * factor)})
+
+
 def make_root(lab: str, node: str) -> dict[Path, Path]:
     """Create the group that a bare machine takes for the root, with `system` in it; return it by hierarchy."""
     make(lab, node)

@@ -25,7 +25,7 @@ def checks(text: str, source: str) -> list[doctor.Check]:
     text = rootless_limits.with_default_storage(text)
     names = set(_needed_names(load_text(text, source)))
     general = [replace(check, needed=check.needed or check.name in names) for check in doctor.CHECKS]
-    return [*general, doctor.Check("cluster file", partial(_refusal, text, source), "labs from this file", needed=True)]
+    return [*general, doctor.Check("cluster file", partial(refusal, text, source), "labs from this file", needed=True)]
 
 
 def _needed_names(config: ClusterConfig) -> Iterator[str]:
@@ -45,8 +45,8 @@ def _needed_names(config: ClusterConfig) -> Iterator[str]:
     yield from (need.name for need in needs_of(config))
 
 
-def _refusal(text: str, source: str) -> str:
-    """Validate the file as `up` does. That runs each backend's own check, so backends of other packages are covered."""
+def refusal(text: str, source: str) -> str:
+    """Return why `up` would refuse a file, or "". That runs each backend's own check, so backends of other packages are covered."""
     try:
         rootless_limits.require(load_text(text, source))
         load_stages(validate(text, source, preflight.machine()).config.lab.simulation.stages)

@@ -21,8 +21,8 @@ from .judge import Judge
 
 TIMEOUT = 4
 MAX_SOURCES = 3
-CALM_SECONDS = 1.5
-CONNECTIONS = Traffic(f"tcp://echo:{canaries.ECHO_PORT}", rate=15, timeout=TIMEOUT, payload="ping", expect="ping")
+CALM_SECONDS = 2
+CONNECTIONS = Traffic(f"tcp://echo:{canaries.ECHO_PORT}", rate=10, timeout=TIMEOUT, payload="ping", expect="ping")
 STREAM = Traffic(f"echo://stream:{canaries.ECHO_PORT}", rate=5, timeout=TIMEOUT)
 QUERIES = Traffic("dns:///echo", rate=5, timeout=TIMEOUT)
 DENIED = Traffic(f"tcp://denied:{canaries.DENIED_PORT}", rate=10, timeout=0.5)

@@ -1,0 +1,110 @@
+from dataclasses import replace
+from itertools import combinations
+
+import pytest
+
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_labs.explore import Step, catalog
+from moorings_labs.explore.catalog import Restriction
+from moorings_labs.explore.check_file import CheckFile
+from moorings_labs.explore.drawing import Drawer, pair_of, setting_of
+from moorings_labs.explore.inventory import Inventory
+from moorings_labs.explore.operations import OPERATIONS
+from moorings_labs.faults.kinds import KINDS
+
+INVENTORY = Inventory(
+    nodes=("node-1", "node-2"),
+    servers=("server",),
+    with_disks=("node-2",),
+    devices=("ceph",),
+    has_ceph=True,
+    workloads=("deploy/shop", "sts/db"),
+    canaries=("moorings-explore/deploy/replicas",),
+    drainable=("node-2",),
+    claims=("moorings-explore/pvc/data", "pvc/data-db-0"),
+)
+SETTINGS = {"network": "vxlan", "proxy": "nftables", "storage local": "image"}
+
+
+def families(inventory=INVENTORY, **restriction):
+    return catalog.families(inventory, ClusterConfig(), CheckFile(), Restriction(**restriction))
+
+
+def rounds(seed, count, inventory=INVENTORY, **restriction):
+    drawer = Drawer(seed, families(inventory, **restriction), SETTINGS)
+    return [drawer.draw() for _ in range(count)]
+
+
+def steps(*arguments, **keywords):
+    return [step for drawn in rounds(*arguments, **keywords) for step in drawn]
+
+
+def test_a_seed_fixes_the_rounds():
+    assert rounds(7, 30) == rounds(7, 30)
+    assert rounds(7, 30) != rounds(8, 30)
+
+
+def test_every_name_is_drawn_and_can_be_taken():
+    drawn = steps(1, 400)
+    kinds = {kind for members in catalog.GROUPS.values() for kind in members}
+    assert {step.kind for step in drawn} == kinds <= {*KINDS, *OPERATIONS}
+    assert {step.variety for step in drawn} - kinds == set(catalog.VARIETIES)
+
+
+def test_a_step_is_the_python_that_makes_it():
+    for step in [*steps(2, 200), Step("own", 'a"b\\', note="it's\n")]:
+        assert eval(repr(step)) == step
+
+
+def test_each_step_of_a_round_begins_during_an_earlier_one():
+    drawn = rounds(3, 200)
+    assert {len(each) for each in drawn} == {1, 2, 3, 4}
+    for first, *others in drawn:
+        assert first.at == 0
+        end = first.duration or 3
+        for step in others:
+            assert step.at <= end
+            end = max(end, step.at + (step.duration or 3))
+
+
+def test_steps_fit_the_lab():
+    drawn = steps(4, 400, replace(INVENTORY, has_ceph=False, devices=()))
+    assert {step.target for step in drawn if step.kind in catalog.GROUPS["disk"]} == {"node-2"}
+    assert {step.target for step in drawn if step.kind == "drain"} == {"node-2"}
+    assert not [step for step in drawn if "ceph" in str(step) or step.options.get("peer") == step.target]
+
+
+def test_a_swap_changes_its_backend():
+    settings = dict(SETTINGS)
+    swaps = [setting for step in steps(5, 100, only=["operations"]) if (setting := setting_of(step))]
+    assert len(swaps) > 20
+    for name, backend in swaps:
+        assert settings[name] != backend
+        settings[name] = backend
+
+
+@pytest.mark.parametrize(
+    ("restriction", "expected"),
+    [
+        ({"only": ["disk"], "skip": ["slow-disk"]}, {"power-cut", "disk-full", "io-error"}),
+        ({"only": ["kill-agent", "drain"]}, {"kill-agent", "drain"}),
+        ({"only": ["kill"], "skip": ["kill-server"], "targets": ["node-*", "server"]}, {"kill", "kill-agent", "kill-containerd"}),
+        ({"only": ["operations"], "targets": ["sts/db"]}, {"delete-pod", "rollout"}),
+    ],
+)
+def test_restrictions(restriction, expected):
+    assert {step.variety for step in steps(6, 60, **restriction)} == expected
+
+
+def test_it_prefers_what_it_has_not_drawn(monkeypatch):
+    def variety():
+        drawn = [rounds(seed, 60) for seed in range(5)]
+        singles = sum(len({(step.variety, step.target) for each in run for step in each}) for run in drawn)
+        pairs = sum(len({pair_of(*pair) for each in run for pair in combinations(each, 2)}) for run in drawn)
+        return singles, pairs
+
+    singles, pairs = variety()
+    monkeypatch.setattr("moorings_labs.explore.drawing.CANDIDATES", 1)
+    blind_singles, blind_pairs = variety()
+    assert singles > 1.15 * blind_singles
+    assert pairs > 1.1 * blind_pairs
