@@ -38,7 +38,7 @@ GROUPS = {
 PROGRAMS = ("server", "agent", "containerd", "ceph-mon", "ceph-osd")
 VARIETIES = (*(f"{kind}-{program}" for kind in ("kill", "freeze") for program in PROGRAMS), "flush-cni", "flush-proxy")
 OWN_GROUP = "own"
-NETWORKS = ("vxlan", "routed", "wireguard")
+NETWORKS = ("vxlan", "routed", "wireguard", "underlay")
 PROXIES = ("nftables", "ebpf", "ipvs")
 POOLS: dict[str, Options] = {"image": {}, "hostpath": {}, "btrfs": {"poolSize": "20Gi"}}
 """The storage backends that need no service, with their parameters. The file of a pool is sparse"""

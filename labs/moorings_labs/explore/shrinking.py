@@ -17,6 +17,7 @@ Replay = Callable[[Rounds], Rounds | None]
 """Returns the rounds up to the same failure, or None if it does not recur"""
 SHORTEST_DURATION = 1
 SHORT_ENOUGH = 2
+DESTRUCTIVE = ("power-cut", "io-error", "kill", "delete-pod")
 
 
 def shrink(rounds: Rounds, replay: Replay, has_time: Callable[[], bool]) -> Iterator[Rounds]:
@@ -68,10 +69,15 @@ def _removals(rounds: Rounds) -> Iterator[Rounds]:
     for index in reversed(range(len(rounds))):
         steps = rounds[index]
         if len(steps) > 1:
-            singles = [[step] for step in steps]
+            singles = [[step] for step in sorted(steps, key=_suspicion, reverse=True)]
             others = [[*steps[:place], *steps[place + 1 :]] for place in range(len(steps))]
             for rest in (*singles, *others):
                 yield _with(rounds, index, _from_zero(rest))
+
+
+def _suspicion(step: Step) -> tuple[bool, float]:
+    """What destroys state comes first, and then what lasts long."""
+    return step.kind in DESTRUCTIVE and "program" not in step.options, step.duration
 
 
 def _shortenings(rounds: Rounds) -> Iterator[Rounds]:

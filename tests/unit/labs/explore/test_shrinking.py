@@ -45,7 +45,7 @@ def test_steps_are_removed_and_shortened():
 def test_a_single_step_takes_few_replays():
     result, replays = shrunk(history(), lambda rounds: any(step.kind == "power-cut" for step in rounds[-1]))
     assert result == [[POWER_CUT.timed(0, 1)]]
-    assert replays == 5
+    assert replays == 3
 
 
 @pytest.mark.parametrize("cause", [SWAP, Step("kill", "node-1", at=1)])
