@@ -59,6 +59,11 @@ def _own(name: str, paths: str, covers: str, **options) -> Suite:
     return Suite(area, name, paths, covers=covers, **options)
 
 
+def _exploration(lab: str) -> Suite:
+    options = "--for 30m --seed $((MOORINGS_TEST_OFFSET + 0)) --results build/explore"
+    return Suite("explore", lab, command=f"moorings explore -f tests/e2e/explore/labs/{lab}.yaml {options}", minutes=60)
+
+
 def _vm(name: str, minutes: float = 35, **options) -> Suite:
     return Suite("vm", name, command=f"python -m tests.vm {name}", minutes=minutes, **options)
 
@@ -95,6 +100,7 @@ OWN = (
     _own("e2e/backups", "e2e/backups contracts/volume_backups", f"{MOVES} csi"),
     _own("e2e/swaps", "e2e/swaps", f"core/swaps core/restarts core/operations {NETWORK} gateway gateway/*"),
     _own("e2e/netlab", "e2e/netlab", f"{INSTRUMENTS} labs/bundled labs/networking labs/examples labs/topologies core/bird"),
+    _own("e2e/explore", "e2e/explore", "labs/explore"),
     _own("e2e/network-matrix", NETWORK_MATRIX, f"{NETWORK} gateway gateway/* labs/tracing"),
     _own("e2e/hosts", "e2e/hosts", f"{COMMANDS} core/agent core/pki core/restarts core/server"),
     _own("e2e/clusters", "e2e/clusters", f"{COMMANDS} labs/like"),
@@ -124,7 +130,7 @@ _TURNS = (
     """unit/all e2e/lab e2e/hosts e2e/check e2e/moves e2e/clients e2e/others e2e/tutorials contracts/store
     e2e/egress e2e/recovery samples/move-crashes samples/swap-crashes""",
     """e2e/swaps e2e/backups e2e/storage e2e/cli clouds/labs netns/cni contracts/cloud contracts/gateway contracts/storage contracts/node
-    e2e/rootless samples/cloud-crashes""",
+    e2e/rootless e2e/explore samples/cloud-crashes""",
 )
 TURNS = [[suite for suite in OWN if str(suite) in names.split()] for names in _TURNS]
 """CI's rotation, in thirds of about the same time. Computed thirds would change with every new test, and could skip a suite."""
@@ -132,6 +138,7 @@ TURNS = [[suite for suite in OWN if str(suite) in names.split()] for names in _T
 RELEASE = (
     Suite("upgrades", "lab", command="python -m tests.upgrades", minutes=45, setup="quick"),
     Suite("faults", "matrix", command=FAULTS, parts=10),
+    *map(_exploration, ("local", "fast", "servers", "ceph")),
     Suite("network-matrix", "triples", NETWORK_MATRIX, f"env MOORINGS_MATRIX_STRENGTH=3 {PYTEST}", minutes=65),
     Suite("crashes", "moves", MOVE_CRASHES, EVERY_CRASH, parts=4, minutes=65, setup="quick"),
     Suite("crashes", "swaps", SWAP_CRASHES, EVERY_CRASH, parts=2, minutes=65),

@@ -1,0 +1,1 @@
+"""`moorings explore`: its judges, the command, and searches on moorings itself."""

@@ -1,0 +1,59 @@
+"""Each built-in judge passes a lab that is well, and fails one that a step has broken in its way."""
+
+from pathlib import Path
+
+import pytest
+
+from moorings_labs.explore import Step, Trial, Violation
+from moorings_labs.explore.verdicts import BadSearch, StepRefused
+from moorings_labs.pytest_plugin import temporary_lab
+
+pytestmark = [pytest.mark.lab, pytest.mark.slow, pytest.mark.alone, pytest.mark.timeout(400)]
+SABOTAGE = Path(__file__).with_name("sabotage.py")
+CLAIM = "moorings-explore/pvc/data-writer-local-0"
+CLUSTER = """
+network: {backend: wireguard}
+storage: [{name: local, backend: hostpath, default: true, parameters: {shared: true, root: ../../../shared}}]
+lab: {profile: default, nodes: [{name: server, roles: [server]}, {count: 2}]}
+"""
+
+
+@pytest.fixture(scope="module")
+def lab(request):
+    with temporary_lab(CLUSTER, request) as lab:
+        yield lab
+
+
+@pytest.mark.parametrize(
+    ("kind", "promise", "detail"),
+    [
+        ("break-the-replicas", "workloads recover", "replicas has 1 of 2 pods Ready"),
+        ("lose-records", "acknowledged writes survive", "data-writer-local-0 has lost"),
+        ("lose-objects", "acknowledged writes survive", "the API has lost 1 of"),
+        ("start-a-second-writer", "a volume never has two writers", "have both synced writes"),
+        ("delete-the-policy", "denied connections never pass", "reached tcp://denied:9"),
+        ("send-in-clear", "nothing is in clear text under wireguard", "UDP"),
+        ("reject-requests", "requests fail only while a fault explains it", "a canary's request"),
+        ("cordon", "cluster status agrees with reality", "node-1 is cordoned"),
+        ("leave-a-link", "nothing leaks", "node-1 has"),
+        ("fail", "operations succeed unless a fault explains it", "RuntimeError: no way"),
+    ],
+)
+def test_a_judge_fails(lab, kind, promise, detail):
+    with Trial(lab, SABOTAGE, recovery=6) as trial, pytest.raises(Violation) as caught:
+        trial.play(Step(kind))
+    assert caught.value.promise == promise
+    assert detail in caught.value.detail
+    lab.kubectl("uncordon", "node-1")
+    lab.node("node-1", "ip", "link", "delete", "left-over", check=False)
+
+
+def test_what_a_fault_explains_passes(lab):
+    with Trial(lab) as trial:
+        trial.play(Step("partition", "node-1", duration=5), Step("kill", "node-2", program="agent", at=1))
+        trial.play(Step("backup", CLAIM))
+        assert [each.failure or each.refusal for each in trial.performances] == [""]
+        with pytest.raises(StepRefused, match="deploy/absent"):
+            trial.play(Step("partition", "deploy/absent", duration=1))
+        with pytest.raises(BadSearch, match="did you mean partition"):
+            trial.play(Step("partiton", "node-1"))
