@@ -43,7 +43,7 @@ JUDGES = ("requests", "policy", "encryption", "volumes", "api", "status", "leaks
 """Those that can be ignored"""
 RECOVERY_SECONDS = 60.0
 START_SECONDS = 120.0
-POLL_SECONDS = 0.25
+POLL_SECONDS = 0.4
 HEAL_SECONDS = 120
 MAX_STEP_SECONDS = 3600
 CPU_WEIGHT = 4
@@ -183,21 +183,16 @@ class Trial:
         self._watch()
 
     def _await_recovery(self, healed: float, seconds: float) -> Violation | None:
-        violation = None
+        """All judges have to be content in one pass. While one is not, asking the others would only load the machine."""
+        blocker = None
         for _ in Attempts(Deadline(seconds), POLL_SECONDS):
             self._watch()
-            violation = self._first_obstacle(healed)
-            if violation is None:
-                break
-        return violation
-
-    def _first_obstacle(self, healed: float) -> Violation | None:
+            if blocker is None or not _obstacle(blocker, healed):
+                blocker = next((judge for judge in self._judges if _obstacle(judge, healed)), None)
+            if blocker is None:
+                return None
         for judge in self._judges:
-            try:
-                obstacle = judge.obstacle(healed)
-            except (MooringsError, OSError) as error:
-                obstacle = describe(error)
-            if obstacle:
+            if obstacle := _obstacle(judge, healed):
                 return Violation(judge.promise, f"after {time.time() - healed:.0f} s: {obstacle}", since=healed)
         return None
 
@@ -206,6 +201,13 @@ class Trial:
         deadline = Deadline(HEAL_SECONDS)
         for performance in self.performances:
             performance.thread.join(deadline.remaining)
+
+
+def _obstacle(judge: Judge, healed: float) -> str:
+    try:
+        return judge.obstacle(healed)
+    except (MooringsError, OSError) as error:
+        return describe(error)
 
 
 def load_checks(path: Path | None) -> CheckFile:

@@ -19,7 +19,7 @@ class Judge:
         """Prepare for a round in a lab that is well."""
 
     def watch(self) -> None:
-        """Raise Violation for what has happened since the last call. Called several times a second, also during faults."""
+        """Raise Violation for what has happened since the last call. Called about twice a second, also during faults."""
 
     def obstacle(self, healed: float) -> str:
         """Return what has not recovered since all steps ended at a time, or "". MooringsError and OSError are obstacles too."""

@@ -23,6 +23,7 @@ from .judge import Judge
 
 SURVIVAL = "acknowledged writes survive"
 PAUSE = 0.25
+API_PAUSE = 0.5
 WRITE_SECONDS = 2
 READ_SECONDS = 5
 LOOKUP_SECONDS = 1.0
@@ -102,7 +103,7 @@ class Api(Judge):
         super().__init__(stage)
         self._numbers = itertools.count()
         self._acknowledged: list[str] = []
-        self._repeater = Repeater("a write to the API", self._write, 2 * PAUSE)
+        self._repeater = Repeater("a write to the API", self._write, API_PAUSE)
 
     def obstacle(self, healed: float) -> str:
         """Wait for a write, and list all objects."""
