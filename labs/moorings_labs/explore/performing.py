@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import math
 import threading
 import time
 from contextlib import contextmanager
@@ -24,13 +25,13 @@ _excuses_lock = threading.Lock()
 
 
 class Performance:
-    """A step that waits for its time, acts, and heals. The times are in seconds since the epoch, and 0 until they have come."""
+    """A step that waits for its time, acts, and heals. The times are in seconds since the epoch; `started` is 0 until then."""
 
     def __init__(self, stage: Stage, step: Step, declaration: Declaration | None) -> None:
         """declaration: that of the user's own step."""
         self.step = step
         self.started = 0.0
-        self.ended = 0.0
+        self.ended = math.inf
         self.refusal = ""
         """why it was not taken"""
         self.failure = ""

@@ -81,9 +81,9 @@ class Report:
         return self.tried.total()
 
     def add_round(self, performances: Sequence[Performance]) -> None:
-        """Count the steps of a round that has ended."""
+        """Count the steps of a round."""
         self.rounds += 1
         self.refusals |= {each.step.variety: each.refusal or each.failure for each in performances if each.refusal or each.failure}
-        taken = [each for each in performances if each.ended and not each.refusal]
+        taken = [each for each in performances if each.started and not each.refusal]
         self.tried.update((each.step.variety, each.step.target) for each in taken)
         self.overlaps.update(pair_of(first.step, second.step) for first, second in combinations(taken, 2) if first.overlaps(second))

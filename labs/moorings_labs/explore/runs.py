@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+import warnings
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
@@ -16,9 +17,9 @@ from moorings_labs.pytest_support import failure_folder
 from .judges import leaks
 from .overload import Meter
 from .results import Report, Settings
-from .steps import Round
+from .steps import Round, line_of
 from .trial import Trial
-from .verdicts import StepRefused, Violation
+from .verdicts import SkippedStep, StepRefused, Violation
 
 FAILURES = "lab-failures"
 
@@ -43,24 +44,27 @@ def play(settings: Settings, source: Callable[[Trial], Iterable[Round]], *, repo
         started = time.time()
         try:
             with Trial(cluster, settings.checks, recovery=settings.recovery, ignore=settings.ignore) as trial:
+                warnings.simplefilter("ignore", SkippedStep)  # until the end of the trial; the report counts them
                 for steps in source(trial):
                     run.rounds.append(steps)
-                    try:
-                        with suppress(StepRefused):
-                            trial.play(*steps)
-                    finally:
-                        if report:
-                            report.add_round(trial.performances)
+                    _play_round(trial, steps, report)
         except Violation as violation:
             run.violation = violation
             run.overload = "" if violation.is_certain else meter.overload(violation.since, violation.noticed)
             if saves:
-                steps_taken = "\n".join(" | ".join(map(str, steps)) for steps in run.rounds)
-                failure = Failure(
-                    f"explore {settings.seed}", started, None, violation.noticed, str(violation), f"{steps_taken}\n\n{violation}"
-                )
+                story = "\n".join([*map(line_of, run.rounds), "", str(violation)])
+                failure = Failure(f"explore {settings.seed}", started, None, violation.noticed, str(violation), story)
                 run.timeline = failure_folder.write(settings.results.absolute() / FAILURES, [cluster.name], failure)[0]
     return run
+
+
+def _play_round(trial: Trial, steps: Round, report: Report | None) -> None:
+    try:
+        with suppress(StepRefused):
+            trial.play(*steps)
+    finally:
+        if report:
+            report.add_round(trial.performances)
 
 
 @contextmanager

@@ -123,10 +123,13 @@ class Search:
         for _ in range(ROUNDS_PER_RUN):
             if self.report.rounds and self._is_over():
                 return
-            if not (drawn := drawer.draw()):
+            drawn = drawer.draw()
+            if not drawn and not self.report.rounds:
+                raise BadSearch("the chosen swaps lead only to the backends that the lab already has")
+            if not drawn:
                 return
             minutes, seconds = divmod(int(self._elapsed()), 60)
-            self._say(f"{minutes:3}:{seconds:02} run {self.report.runs}: {' | '.join(map(str, drawn))}")
+            self._say(f"{minutes:3}:{seconds:02} run {self.report.runs}: {steps.line_of(drawn)}")
             yield drawn
 
     def _new_drawer(self, stage: Stage) -> Drawer:
@@ -144,9 +147,8 @@ class Search:
         def replay(rounds: Sequence[Round]) -> Sequence[Round] | None:
             run = self._replay(rounds)
             recurs = _recurs(run, finding)
-            self._say(
-                f"  shrinking, {'fails' if recurs else 'does not fail'}: {' || '.join(' | '.join(map(str, each)) for each in rounds)}"
-            )
+            outcome = "fails" if recurs else "does not fail"
+            self._say(f"  shrinking, {outcome}: {'; then '.join(map(steps.line_of, rounds))}")
             return run.rounds if recurs else None
 
         for rounds in shrinking.shrink(finding.rounds, replay, lambda: self._elapsed() < end):
@@ -159,9 +161,10 @@ class Search:
         for number in range(1, self._settings.repeats + 1):
             run = self._replay(finding.rounds, saves=not finding.recurrences)
             recurs = _recurs(run, finding)
-            self._say(f"  repeat {number}: {run.violation or 'passes'}{run.overload and f', while {run.overload}'}")
             if run.overload:
+                self._say(f"  repeat {number} does not count: {run.overload}")
                 continue
+            self._say(f"  repeat {number}: {run.violation or 'passes'}")
             finding.repeats += 1
             finding.recurrences += recurs
             if recurs and run.violation and run.timeline:

@@ -66,6 +66,11 @@ def count(rounds: Sequence[Round]) -> int:
     return sum(map(len, rounds))
 
 
+def line_of(steps: Round) -> str:
+    """Return a round as one line."""
+    return " | ".join(map(str, steps))
+
+
 def _literal(value: Value) -> str:
     """Prefer double quotes, as Python's formatters do."""
     text = repr(value)

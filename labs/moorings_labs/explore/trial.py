@@ -37,7 +37,7 @@ from .performing import Performance
 from .repeating import describe
 from .stage import COMMAND_SECONDS, Stage
 from .steps import Step
-from .verdicts import BadSearch, StepRefused, Violation
+from .verdicts import BadSearch, SkippedStep, StepRefused, Violation
 
 JUDGES = ("requests", "policy", "encryption", "volumes", "api", "status", "leaks", "operations")
 """Those that can be ignored"""
@@ -96,7 +96,10 @@ class Trial:
         self._exits.close()
 
     def play(self, *steps: Step) -> None:
-        """Take some steps, each at its time, then heal them and judge the lab. Raises Violation, and StepRefused if none can be taken."""
+        """Take some steps, each at its time, then heal them and judge the lab.
+
+        Raises Violation, and StepRefused if no step can be taken. Warns with SkippedStep if some can't.
+        """
         self._require_valid(steps)
         self.performances = []
         for judge in self._judges:
@@ -105,8 +108,11 @@ class Trial:
             self.performances.append(Performance(self.stage, step, self._checks.steps.get(step.kind)))
         self._watch_steps(Deadline(max(step.at + step.duration for step in steps) + 3 * COMMAND_SECONDS))
         self._settle(self._recovery_seconds)
-        if all(each.refusal for each in self.performances):
-            raise StepRefused("; ".join(f"{each.step}: {each.refusal}" for each in self.performances))
+        refusals = [f"{each.step}: {each.refusal}" for each in self.performances if each.refusal]
+        if len(refusals) == len(steps):
+            raise StepRefused("; ".join(refusals))
+        if refusals:
+            warnings.warn("; ".join(refusals), SkippedStep, stacklevel=2)
 
     def _require_valid(self, steps: Collection[Step]) -> None:
         if not self._judges or self.stage.is_over.is_set() or not steps:

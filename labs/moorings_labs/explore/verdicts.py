@@ -28,5 +28,9 @@ class BadSearch(MooringsError):
     exit_code = 2
 
 
+class SkippedStep(UserWarning):
+    """A step of a round could not be taken, so the test may have passed by accident."""
+
+
 class StepRefused(MooringsError):
     """A step can't be taken, as when another step has powered its target off."""

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from moorings_labs.explore import Step, Trial, Violation
-from moorings_labs.explore.verdicts import BadSearch, StepRefused
+from moorings_labs.explore.verdicts import BadSearch, SkippedStep, StepRefused
 from moorings_labs.pytest_plugin import temporary_lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.slow, pytest.mark.alone, pytest.mark.timeout(400)]
@@ -55,5 +55,7 @@ def test_what_a_fault_explains_passes(lab):
         assert [each.failure or each.refusal for each in trial.performances] == [""]
         with pytest.raises(StepRefused, match="deploy/absent"):
             trial.play(Step("partition", "deploy/absent", duration=1))
+        with pytest.warns(SkippedStep, match="deploy/absent"):
+            trial.play(Step("partition", "deploy/absent", duration=1), Step("delay", "server", delay="1ms"))
         with pytest.raises(BadSearch, match="did you mean partition"):
             trial.play(Step("partiton", "node-1"))
