@@ -175,7 +175,7 @@ class Trial:
         healed = time.time()
         violation = self._await_recovery(healed, seconds)
         if violation and self._recovery.back_off:
-            violation = self._await_recovery(healed, self._recovery.back_off + seconds)
+            violation = self._await_recovery(healed, self._recovery.back_off)
         if violation:
             raise violation
         self.stage.excuses.close(time.time())

@@ -17,6 +17,7 @@ from moorings_core.values.durations import parse_duration
 from moorings_labs.access import api_objects, pod_reasons
 from moorings_labs.explore import canaries
 from moorings_labs.explore.stage import Stage
+from moorings_labs.explore.steps import Round
 
 from .judge import Judge
 
@@ -35,12 +36,17 @@ class Recovery(Judge):
         self._readings: list[Reading] = []
         self._unowned: list[Reading] = []
         self.back_off = 0.0
-        """the longest time for which a kubelet has said that it delays a restart"""
+        """by how long a kubelet delayed a restart when that was first seen in this round; a crash loop makes it ever longer"""
+
+    def begin(self, steps: Round) -> None:
+        """Forget the last round's back-off."""
+        self.back_off = 0
 
     def obstacle(self, healed: float) -> str:
         """Return the workloads, pods and operations that are not at rest."""
         objects, self._readings = with_client(self.stage.cluster.kubeconfig, _read)
-        self.back_off = max(map(parse_duration, BACK_OFF.findall(str([pod["status"] for pod in objects.pods]))), default=0)
+        delays = BACK_OFF.findall(str([pod["status"] for pod in objects.pods]))
+        self.back_off = self.back_off or max(map(parse_duration, delays), default=0)
         present = {reading.id for reading in self._readings}
         problems = [str(reading) for reading in self._readings if self._is_ill(reading)]
         problems += [f"Pod {reading.name} is gone, and has no owner" for reading in self._unowned if reading.id not in present]
