@@ -22,23 +22,19 @@ WEEK = 7 * 86400
 FILE = click.Path(dir_okay=False, path_type=Path)
 
 
-def _names(context: click.Context, parameter: click.Parameter, values: tuple[str, ...]) -> list[str]:
-    return [name.strip() for value in values for name in value.split(",")]
-
-
 @click.command()
 @click.option("-f", "--file", type=ClusterFile(), help="cluster file, `-` for standard input, or an example; default: as for `up`")
 @click.option("--check", "checks", type=FILE, help="a Python file with your workloads, checks and steps")
 @click.option("--for", "seconds", type=Seconds(0, WEEK), default="10m", show_default=True, help="begin no round after this time")
 @click.option("--seed", type=click.IntRange(0, 2**63), help="draw the same steps as an earlier search; default: a new one")
-@click.option("--only", multiple=True, metavar="KIND", callback=_names, help="draw only these kinds or groups of steps; can be repeated")
-@click.option("--skip", multiple=True, metavar="KIND", callback=_names, help="leave out these kinds or groups of steps; can be repeated")
+@click.option("--only", multiple=True, metavar="KIND", help="draw only these kinds or groups of steps; can be repeated")
+@click.option("--skip", multiple=True, metavar="KIND", help="leave out these kinds or groups of steps; can be repeated")
 @click.option("--target", "targets", multiple=True, metavar="PATTERN", help="aim only at targets such as sts/db or node-*; can be repeated")
-@click.option("--ignore", multiple=True, metavar="JUDGE", callback=_names, help="turn a built-in judge off; can be repeated")
+@click.option("--ignore", multiple=True, metavar="JUDGE", help="turn a built-in judge off; can be repeated")
 @click.option("--recovery", type=Seconds(1, 3600), default="60s", show_default=True, help="how long the lab may take to recover")
 @click.option("--shrink-for", type=Seconds(0, WEEK), default="10m", show_default=True, help="stop shrinking a finding after this time")
 @click.option("--repeat", type=click.IntRange(0, 100), default=5, show_default=True, help="how often to replay the shrunk finding")
-@click.option("--results", type=click.Path(file_okay=False, path_type=Path), default=".", help="where a finding's test and folder go")
+@click.option("--results", type=click.Path(file_okay=False, path_type=Path), help="where findings are saved; default: here")
 @click.option("--junit", type=FILE, help="also write the result to this file as JUnit XML")
 @TEXT_OUTPUT
 def explore(
@@ -46,14 +42,14 @@ def explore(
     checks: Path | None,
     seconds: float,
     seed: int | None,
-    only: list[str],
-    skip: list[str],
+    only: tuple[str, ...],
+    skip: tuple[str, ...],
     targets: tuple[str, ...],
-    ignore: list[str],
+    ignore: tuple[str, ...],
     recovery: float,
     shrink_for: float,
     repeat: int,
-    results: Path,
+    results: Path | None,
     junit: Path | None,
     output: str,
 ) -> None:
@@ -70,23 +66,35 @@ def explore(
     from moorings_core.terminal.progress import say
     from moorings_core.terminal.signals import ended_by_signals
     from moorings_labs.explore import reporting
-    from moorings_labs.explore.catalog import Restriction
-    from moorings_labs.explore.results import Settings
+    from moorings_labs.explore.catalog import Restriction, split_names
+    from moorings_labs.explore.results import Report, Settings
     from moorings_labs.explore.search import Search
 
-    seed = secrets.randbelow(1_000_000) if seed is None else seed
-    restriction = Restriction(only, skip, targets)
-    settings = Settings(_cluster(file), checks, seed, seconds, results, restriction, ignore, recovery, shrink_for, repeat)
-    search = Search(settings, lambda line: say("\n".join(map(printable, line.splitlines()))))
+    report = Report(secrets.randbelow(1_000_000) if seed is None else seed)
     if junit:
         junit.parent.mkdir(parents=True, exist_ok=True)
         junit.write_text("")  # fails before a lab starts, and leaves no earlier result to a search that is killed
     try:
+        settings = Settings(
+            cluster=_cluster(file),
+            checks=checks,
+            seed=report.seed,
+            seconds=seconds,
+            results=results or Path(),
+            restriction=Restriction(split_names(only), split_names(skip), split_names(targets)),
+            ignore=split_names(ignore),
+            recovery=recovery,
+            shrink_seconds=shrink_for,
+            repeats=repeat,
+        )
         with ended_by_signals(), redirect_stdout(sys.stderr):  # checks may print
-            search.run()
+            Search(settings, report, lambda text: say("\n".join(map(printable, text.splitlines())))).run()
+    except BaseException as error:
+        report.error = str(error) or "interrupted"
+        raise
     finally:
-        _show(search.report, output, junit)
-    sys.exit(reporting.exit_code(search.report))
+        _show(report, output, junit)
+    sys.exit(reporting.exit_code(report))
 
 
 def _cluster(file: Path | None) -> Path | str:

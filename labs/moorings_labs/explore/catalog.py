@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 
@@ -86,6 +86,12 @@ class Restriction:
     def allows_target(self, target: str) -> bool:
         """Whether a target is wanted. The user's steps have none."""
         return not self.targets or not target or any(fnmatchcase(target, pattern) for pattern in self.targets)
+
+
+def split_names(values: str | Iterable[str]) -> list[str]:
+    """Return the names in one text or several, which may have commas between them."""
+    texts = [values] if isinstance(values, str) else values
+    return [name.strip() for text in texts for name in text.split(",")]
 
 
 def names(checks: CheckFile) -> list[str]:

@@ -135,6 +135,8 @@ def _require_plain(function: object, role: Role) -> None:
     name = function.__name__
     if hasattr(function, DECLARATION):
         raise TypeError(f"{name} has two decorators of explore: write two functions")
+    if hasattr(function.__globals__.get(name), DECLARATION):
+        raise TypeError(f"{name} is defined twice, so the first would never run: rename one")
     if inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function):
         raise TypeError(f"{name} is asynchronous: write a plain function that calls asyncio.run")
     if inspect.isgeneratorfunction(function) and role is not Role.STEP:

@@ -7,6 +7,8 @@ from collections.abc import Mapping, Sequence
 from random import Random
 
 from .catalog import Family
+from .excuses import Effect, effect_of
+from .inventory import Inventory
 from .steps import Round, Step
 
 SIZES = {1: 2, 2: 4, 3: 3, 4: 1}
@@ -15,6 +17,10 @@ DURATIONS = {1: 2, 2: 2, 4: 3, 8: 2, 16: 1.5}
 """The weights of seconds. The longest outlasts usual leases and timeouts"""
 OPERATION_SECONDS = 3.0
 """About how long a step without a duration is under way"""
+FIRST_DURATIONS = {8: 1, 16: 1}
+"""For a variety's first step on workloads or on machines, which may stay the only one. A long fault shows more"""
+GENTLE_SHARE = 0.5
+"""Of rounds, which leave the nodes and their links alone. Such an outage explains every failed request, and is slow to heal"""
 CANDIDATES = 4
 MAX_ATTEMPTS = 50
 PEER_CHANCE = 0.5
@@ -38,8 +44,10 @@ def setting_of(step: Step) -> tuple[str, str] | None:
 class Drawer:
     """The source of all rounds of a search."""
 
-    def __init__(self, seed: int, families: Sequence[Family], settings: Mapping[str, str]) -> None:
+    def __init__(self, seed: int, families: Sequence[Family], settings: Mapping[str, str], inventory: Inventory) -> None:
         """settings: the backends of a new lab, with the keys of `setting_of`."""
+        self._inventory = inventory
+        self._situations: set[tuple[str, bool]] = set()
         self._random = Random(seed)
         self._families = families
         self._initial_settings = settings
@@ -54,8 +62,9 @@ class Drawer:
     def draw(self) -> Round:
         """Return a round, which is empty only if no step would change anything. Each step begins while an earlier one is under way."""
         steps: list[Step] = []
+        is_gentle = self._random.random() < GENTLE_SHARE
         for _ in range(self._weighted(SIZES)):
-            candidates = self._candidates(steps)
+            candidates = self._candidates(steps, is_gentle=is_gentle) or self._candidates(steps, is_gentle=False)
             if not candidates:
                 break
             step = min(candidates, key=lambda candidate: self._familiarity(candidate, steps))
@@ -63,14 +72,18 @@ class Drawer:
             self._pairs.update(pair_of(step, other) for other in steps)
             if setting := setting_of(step):
                 self._settings.update([setting])
-            steps.append(step.timed(self._start(steps), step.duration))
+            situation = (step.variety, step.target in self._inventory.workloads)
+            is_first = step.duration and situation not in self._situations
+            self._situations.add(situation)
+            steps.append(step.timed(self._start(steps), self._weighted(FIRST_DURATIONS) if is_first else step.duration))
         return sorted(steps, key=lambda step: step.at)
 
-    def _candidates(self, chosen: Round) -> list[Step]:
+    def _candidates(self, chosen: Round, *, is_gentle: bool) -> list[Step]:
         candidates: list[Step] = []
         for _ in range(MAX_ATTEMPTS):
             step = self._any_step()
-            if not self._is_pointless(step, chosen):
+            is_outage = step.target and (Effect.OUTAGE | Effect.STALENESS) in effect_of(step, self._inventory)
+            if not self._is_pointless(step, chosen) and not (is_gentle and is_outage):
                 candidates.append(step)
             if len(candidates) == CANDIDATES:
                 break

@@ -47,7 +47,9 @@ class Subject(Enum):
 
 
 def effect_of(step: Step, inventory: Inventory) -> Effect:
-    """Return what a built-in step may do."""
+    """Return what a step may do. One without a target is the user's, and may do anything."""
+    if not step.target:
+        return Effect.DISTURBANCE | Effect.OUTAGE | Effect.STALENESS
     is_canary = step.target.startswith(f"{canaries.NAMESPACE}/")
     if step.kind in SEAMLESS:
         return Effect.NONE

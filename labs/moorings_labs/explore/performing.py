@@ -69,9 +69,9 @@ class Performance:
             journal.append(stage.lab.layout, "step", f"{self.step}: {problem}")
 
     def _effect(self) -> Effect:
-        if self._declaration is None:
-            return effect_of(self.step, self._stage.inventory)
-        return Effect.NONE if self._declaration.is_harmless else Effect.DISTURBANCE | Effect.OUTAGE | Effect.STALENESS
+        if self._declaration and self._declaration.is_harmless:
+            return Effect.NONE
+        return effect_of(self.step, self._stage.inventory)
 
     def _act(self) -> None:
         if self._declaration:

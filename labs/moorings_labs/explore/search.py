@@ -32,6 +32,8 @@ class Unwell(MooringsError):
 def validate(settings: Settings) -> CheckFile:
     """Find the mistakes that need no lab. Raises MooringsError."""
     checks = load_checks(settings.checks)
+    if taken := checks.steps.keys() & catalog.names(CheckFile()):
+        raise BadSearch(f"{settings.checks}: {min(taken)} names built-in steps: give your function another name")
     restriction = settings.restriction
     require_known("step", [*restriction.only, *restriction.skip], catalog.names(checks))
     require_known("judge", settings.ignore, JUDGES)
@@ -54,11 +56,11 @@ def validate(settings: Settings) -> CheckFile:
 
 
 class Search:
-    """`report` is up to date whenever `run` ends, even by an exception."""
+    """Keeps a report up to date, so that it is of use even if an exception ends the search."""
 
-    def __init__(self, settings: Settings, say: Callable[[str], None]) -> None:
+    def __init__(self, settings: Settings, report: Report, say: Callable[[str], None]) -> None:
         """say: gets lines of progress. Raises MooringsError as `validate`."""
-        self.report = Report(settings.seed)
+        self.report = report
         self._checks = validate(settings)
         self._settings = settings
         self._say = say
@@ -77,9 +79,6 @@ class Search:
             if report.finding:
                 self._shrink(report.finding)
                 self._repeat(report.finding)
-        except BaseException as error:
-            report.error = str(error) or "interrupted"
-            raise
         finally:
             report.seconds = self._elapsed()
 
@@ -134,22 +133,26 @@ class Search:
 
     def _new_drawer(self, stage: Stage) -> Drawer:
         offer = availability.offer_of(stage, self._checks, self._settings.restriction)
+        if not stage.inventory.workloads:
+            self._say("the lab has no Deployment, StatefulSet or DaemonSet of yours, so the steps aim only at the cluster")
         self.report.varieties = offer.varieties
         self.report.unavailable = offer.unavailable
-        return Drawer(self._settings.seed, offer.families, offer.settings)
+        return Drawer(self._settings.seed, offer.families, offer.settings, stage.inventory)
 
     def _replay(self, rounds: Sequence[Round], *, saves: bool = False) -> Run:
         return runs.play(self._settings, lambda trial: rounds, saves=saves)
 
     def _shrink(self, finding: Finding) -> None:
+        """One cause can break several promises, so any will do. Under overload, only the one that is known to break counts."""
         end = self._elapsed() + self._settings.shrink_seconds
 
         def replay(rounds: Sequence[Round]) -> Sequence[Round] | None:
             run = self._replay(rounds)
-            recurs = _recurs(run, finding)
-            outcome = "fails" if recurs else "does not fail"
-            self._say(f"  shrinking, {outcome}: {'; then '.join(map(steps.line_of, rounds))}")
-            return run.rounds if recurs else None
+            self._say(f"  shrinking, {_outcome(run)}: {'; then '.join(map(steps.line_of, rounds))}")
+            if not run.violation or not run.rounds or (run.overload and run.violation.promise != finding.violation.promise):
+                return None
+            finding.violation = run.violation
+            return run.rounds
 
         for rounds in shrinking.shrink(finding.rounds, replay, lambda: self._elapsed() < end):
             finding.rounds = rounds
@@ -160,14 +163,12 @@ class Search:
     def _repeat(self, finding: Finding) -> None:
         for number in range(1, self._settings.repeats + 1):
             run = self._replay(finding.rounds, saves=not finding.recurrences)
-            recurs = _recurs(run, finding)
-            if run.overload:
-                self._say(f"  repeat {number} does not count: {run.overload}")
+            self._say(f"  repeat {number}: {_outcome(run)}")
+            if run.overload or (run.violation and not run.rounds):
                 continue
-            self._say(f"  repeat {number}: {run.violation or 'passes'}")
             finding.repeats += 1
-            finding.recurrences += recurs
-            if recurs and run.violation and run.timeline:
+            finding.recurrences += bool(run.violation)
+            if run.violation and run.timeline:
                 finding.violation = run.violation
                 finding.timeline = run.timeline
             self._save(finding)
@@ -178,5 +179,9 @@ class Search:
         finding.test.write_text(saved_test.render(self._settings, finding, finding.test), encoding="utf-8")
 
 
-def _recurs(run: Run, finding: Finding) -> bool:
-    return bool(run.violation and run.rounds and not run.overload and run.violation.promise == finding.violation.promise)
+def _outcome(run: Run) -> str:
+    if not run.violation:
+        return "passes"
+    time_of_failure = "" if run.rounds else " before any step"
+    circumstance = f" while {run.overload}" if run.overload else ""
+    return f'"{run.violation.promise}" fails{time_of_failure}{circumstance}'

@@ -5,6 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
+from moorings_core.values.durations import flag_seconds
+
+MAX_SECONDS = 3600
 Value = str | int | float | bool
 
 
@@ -12,7 +15,8 @@ Value = str | int | float | bool
 class Step:
     """A fault, an operation, or a step of the check file: `Step("partition", "deploy/shop", peer="svc/db", duration=4)`.
 
-    at: seconds after the start of its round. duration: seconds until it is healed. options: for a fault, those of `lab.fault`.
+    at: the time after the start of its round. duration: until it is healed. Both are seconds, or texts such as "500ms".
+    options: for a fault, those of `lab.fault`. Raises ValueError.
     """
 
     kind: str
@@ -21,11 +25,11 @@ class Step:
     duration: float
     options: Mapping[str, Value]
 
-    def __init__(self, kind: str, target: str = "", *, at: float = 0, duration: float = 0, **options: Value) -> None:
+    def __init__(self, kind: str, target: str = "", *, at: float | str = 0, duration: float | str = 0, **options: Value) -> None:
         self.kind = kind
         self.target = target
-        self.at = at
-        self.duration = duration
+        self.at = _seconds("at", at)
+        self.duration = _seconds("duration", duration)
         self.options = options
 
     def timed(self, at: float, duration: float) -> Step:
@@ -69,6 +73,13 @@ def count(rounds: Sequence[Round]) -> int:
 def line_of(steps: Round) -> str:
     """Return a round as one line."""
     return " | ".join(map(str, steps))
+
+
+def _seconds(name: str, value: float | str) -> float:
+    seconds = flag_seconds(value) if isinstance(value, str) else value
+    if not isinstance(seconds, int | float) or not 0 <= seconds <= MAX_SECONDS:
+        raise ValueError(f"a step's `{name}` is a time from 0 to {MAX_SECONDS} seconds, not {value!r}")
+    return seconds
 
 
 def _literal(value: Value) -> str:

@@ -45,7 +45,6 @@ RECOVERY_SECONDS = 60.0
 START_SECONDS = 120.0
 POLL_SECONDS = 0.4
 HEAL_SECONDS = 120
-MAX_STEP_SECONDS = 3600
 CPU_WEIGHT = 4
 """A starting server takes nearly all of its lab's share, so beside other work the pods would get none"""
 
@@ -118,9 +117,6 @@ class Trial:
         if not self._judges or self.stage.is_over.is_set() or not steps:
             raise BadSearch("`play` takes at least one Step, in the block of `with Trial(...)`")
         require_known("step", [step.kind for step in steps], [*kinds.KINDS, *OPERATIONS, *self._checks.steps])
-        for step in steps:
-            if not (0 <= step.at <= MAX_STEP_SECONDS and 0 <= step.duration <= MAX_STEP_SECONDS):
-                raise BadSearch(f"{step!r}: `at` and `duration` are seconds from 0 to {MAX_STEP_SECONDS}")
 
     def _storage_classes(self) -> list[str]:
         classes = sorted(self.stage.lab.config.storage, key=lambda entry: not entry.default)

@@ -12,8 +12,8 @@ from moorings_core.ports.errors import MooringsError
 from moorings_core.values.durations import flag_seconds
 from moorings_labs.bundled import cluster_files
 from moorings_labs.explore import reporting
-from moorings_labs.explore.catalog import Restriction
-from moorings_labs.explore.results import Settings
+from moorings_labs.explore.catalog import Restriction, split_names
+from moorings_labs.explore.results import Report, Settings
 from moorings_labs.explore.search import Search
 from moorings_labs.explore.verdicts import BadSearch
 
@@ -26,13 +26,14 @@ MAX_REPEATS = 100
 def run(item: pytest.Item, marker: pytest.Mark, default_file: str) -> None:
     """Search, and fail the test unless all was well."""
     try:
-        search = Search(_settings_of(item, marker, default_file), print)
-        search.run()
+        settings = _settings_of(item, marker, default_file)
+        report = Report(settings.seed)
+        Search(settings, report, print).run()
     except MooringsError as error:
         raise pytest.fail.Exception(f"marker lab_explore: {error}", pytrace=False) from None
-    if reporting.exit_code(search.report):
-        pytest.fail(reporting.text(search.report), pytrace=False)
-    print(reporting.text(search.report))
+    if reporting.exit_code(report):
+        pytest.fail(reporting.text(report), pytrace=False)
+    print(reporting.text(report))
 
 
 def _settings_of(item: pytest.Item, marker: pytest.Mark, default_file: str) -> Settings:
@@ -69,8 +70,8 @@ def _settings(
         seed=secrets.randbelow(1_000_000) if seed is None else seed,
         seconds=_seconds("duration", duration),
         results=failure_hooks.folder_of(item.config).parent,
-        restriction=Restriction(_list(only), _list(skip), _list(target)),
-        ignore=_list(ignore),
+        restriction=Restriction(split_names(only), split_names(skip), split_names(target)),
+        ignore=split_names(ignore),
         recovery=_seconds("recovery", recovery),
         shrink_seconds=_seconds("shrink_for", shrink_for),
         repeats=repeat,
@@ -82,10 +83,6 @@ def _cluster(here: Path, file: str | Path) -> Path | str:
         return file
     is_example = file in cluster_files.by_name() and not (here / file).exists()
     return cluster_files.find(file if is_example else here / file)
-
-
-def _list(names: str | Sequence[str]) -> list[str]:
-    return [names] if isinstance(names, str) else list(names)
 
 
 def _seconds(name: str, value: str | float) -> float:

@@ -58,7 +58,7 @@ def take_a_note(lab):
 def every_note_is_there(lab):
     return lab.exec("app=notes", "ls", *notes, check=False)
 """
-PYTEST = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-W", "error"]
+PYTEST = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-p", "no:asyncio", "-W", "error"]
 
 
 @pytest.fixture

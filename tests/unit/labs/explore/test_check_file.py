@@ -1,6 +1,7 @@
 """Mistakes are refused before a lab starts, and a check can't pass by accident."""
 
 import sys
+from xml.etree import ElementTree
 
 import pytest
 
@@ -59,6 +60,8 @@ def explore(tmp_path, monkeypatch, capsys):
         ("@eventually(30)\ndef check(lab): ...", "takes only keyword arguments"),
         ("@eventually(within='30s')\ndef check(lab): ...", "a number of seconds from 0 to 3600"),
         ("@step\ndef power_cut(lab): ...", "power-cut is a built-in step"),
+        ("@step\ndef network(lab): ...", "network names built-in steps"),
+        ("@always\ndef check(lab): ...\n@always\ndef check(lab): ...", "checks.py:4: TypeError: check is defined twice"),
         ("#" * (1 << 20), "at most 1 MiB"),
     ],
     ids=lambda text: text[:30],
@@ -82,8 +85,9 @@ def test_a_broken_file(explore, body, message):
     ],
 )
 def test_a_wrong_option(explore, words, message):
-    code, errors = explore(*words.split())
+    code, errors = explore(*words.split(), "--junit", "junit.xml")
     assert code == 2
+    assert "soon" in words or message in ElementTree.parse("junit.xml").find(".//error").get("message")
     assert message in errors
 
 

@@ -31,7 +31,7 @@ def families(inventory=INVENTORY, **restriction):
 
 
 def rounds(seed, count, inventory=INVENTORY, **restriction):
-    drawer = Drawer(seed, families(inventory, **restriction), SETTINGS)
+    drawer = Drawer(seed, families(inventory, **restriction), SETTINGS, inventory)
     return [drawer.draw() for _ in range(count)]
 
 
@@ -65,6 +65,20 @@ def test_each_step_of_a_round_begins_during_an_earlier_one():
         for step in others:
             assert step.at <= end
             end = max(end, step.at + (step.duration or 3))
+
+
+def test_times_are_numbers_or_durations():
+    assert Step("kill", at="500ms", duration="1m") == Step("kill", at=0.5, duration=60)
+    for wrong in (-1, "soon", None, 3601):
+        with pytest.raises(ValueError, match="a time from 0 to 3600 seconds"):
+            Step("kill", duration=wrong)
+
+
+def test_a_fault_is_long_when_it_is_first_drawn():
+    firsts = {}
+    for step in steps(1, 100, skip=["kill"]):
+        firsts[step.variety] = max(step.duration, firsts.get(step.variety, 0))
+    assert set(firsts.values()) == {0, 8, 16}
 
 
 def test_steps_fit_the_lab():

@@ -8,7 +8,7 @@ from xml.etree import ElementTree
 import pytest
 
 from moorings_labs.explore import Step, Violation, reporting, runs
-from moorings_labs.explore.results import Settings
+from moorings_labs.explore.results import Report, Settings
 from moorings_labs.explore.runs import Run
 from moorings_labs.explore.search import Search, Unwell
 
@@ -33,7 +33,7 @@ def search(tmp_path, monkeypatch):
         monkeypatch.setattr(runs, "play", play)
         (tmp_path / "cluster.yaml").write_text("lab: {profile: default}")
         settings = Settings(tmp_path / "cluster.yaml", None, seed=7, seconds=0, results=tmp_path / "out", repeats=repeats)
-        search = Search(settings, print)
+        search = Search(settings, Report(7), print)
         search.run()
         assert not remaining
         return search.report
@@ -50,10 +50,10 @@ def test_without_a_failure(search):
     assert counts(search(Run(ROUNDS))) == (0, "0", "0")
 
 
-def test_only_the_same_failure_on_a_calm_machine_counts_as_a_recurrence(search):
-    report = search(failed(), failed(), Run(ROUNDS), failed("another"), failed(overload="busy"), repeats=4)
+def test_only_a_failure_of_the_steps_on_a_calm_machine_counts_as_a_recurrence(search):
+    report = search(failed(), failed(), Run(ROUNDS), failed("another"), failed(overload="busy"), failed(rounds=[]), repeats=5)
     assert counts(report) == (1, "1", "0")
-    assert "failed 1 of 3 times" in reporting.text(report)
+    assert "failed 2 of 3 times" in reporting.text(report)
     assert json.loads(json.dumps(reporting.document(report)))["finding"]["rounds"][0][0]["kind"] == "power-cut"
 
 
@@ -63,6 +63,12 @@ def test_a_failure_under_overload_is_no_finding_unless_it_recurs_without(search)
     assert "dismissed" in reporting.text(dismissed)
     assert counts(search(failed(overload="busy"), failed(overload="busy"))) == (3, "0", "1")
     assert counts(search(failed(overload="busy"), failed())) == (1, "1", "0")
+
+
+def test_shrinking_follows_a_failure_to_another_promise_but_not_under_overload(search):
+    long = [[Step("power-cut", "node-2", duration=8)]]
+    report = search(failed(rounds=long), failed("noise", overload="busy"), failed("another"))
+    assert (report.finding.violation.promise, report.finding.rounds) == ("another", ROUNDS)
 
 
 def test_a_failure_before_any_step_is_an_error(search):
