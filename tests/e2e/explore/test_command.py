@@ -121,7 +121,7 @@ def test_mistake(): ...
 def test_an_ended_search_leaves_nothing(project, number):
     mark = f"EXPLORE_TEST={os.getpid()}"
     environment = {**os.environ, "EXPLORE_TEST": str(os.getpid())}
-    command = explore("--only freeze,swap-network --target one --target routed --seed 1 --junit junit.xml")
+    command = explore("--only freeze-agent,swap-network --target one --target routed --seed 5 --junit junit.xml")
     with subprocess.Popen(command, stderr=subprocess.PIPE, text=True, env=environment, start_new_session=True) as process:
         try:
             assert any("run 1:" in line for line in process.stderr)
