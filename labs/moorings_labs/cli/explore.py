@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import json
+import os
 import secrets
 import sys
-from contextlib import redirect_stdout
+from collections.abc import Iterator
+from contextlib import contextmanager, redirect_stdout
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -18,6 +20,8 @@ from moorings_core.cli.options import TEXT_OUTPUT
 if TYPE_CHECKING:
     from moorings_labs.explore.results import Report
 
+STDOUT = 1
+STDERR = 2
 WEEK = 7 * 86400
 FILE = click.Path(dir_okay=False, path_type=Path)
 
@@ -87,7 +91,7 @@ def explore(
             shrink_seconds=shrink_for,
             repeats=repeat,
         )
-        with ended_by_signals(), redirect_stdout(sys.stderr):  # checks may print
+        with ended_by_signals(), _stdout_on_stderr():
             Search(settings, report, lambda text: say("\n".join(map(printable, text.splitlines())))).run()
     except BaseException as error:
         report.error = str(error) or "interrupted"
@@ -95,6 +99,19 @@ def explore(
     finally:
         _show(report, output, junit)
     sys.exit(reporting.exit_code(report))
+
+
+@contextmanager
+def _stdout_on_stderr() -> Iterator[None]:
+    """Checks and the programs that they start may print, and standard output is for the result."""
+    saved = os.dup(STDOUT)
+    os.dup2(STDERR, STDOUT)
+    try:
+        with redirect_stdout(sys.stderr):
+            yield
+    finally:
+        os.dup2(saved, STDOUT)
+        os.close(saved)
 
 
 def _cluster(file: Path | None) -> Path | str:

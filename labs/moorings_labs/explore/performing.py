@@ -16,10 +16,10 @@ from moorings_labs.machine_side import runs_on_machine
 from .check_file import Declaration
 from .excuses import Effect, effect_of
 from .operations import OPERATIONS
-from .repeating import describe
+from .repeating import MISTAKES, describe
 from .stage import Stage
 from .steps import Step
-from .verdicts import StepRefused, Violation
+from .verdicts import BadSearch, StepRefused, Violation
 
 _excuses_lock = threading.Lock()
 
@@ -36,7 +36,8 @@ class Performance:
         """why it was not taken"""
         self.failure = ""
         """the error of an operation, which another step may explain"""
-        self.violation: Violation | None = None
+        self.verdict: Violation | BadSearch | None = None
+        """what ends the trial"""
         self._stage = stage
         self._declaration = declaration
         self.thread = threading.Thread(target=self._run, name=f"step {step}", daemon=True)
@@ -59,9 +60,11 @@ class Performance:
         try:
             self._act()
         except Violation as violation:
-            self.violation = violation
+            self.verdict = violation
         except StepRefused as error:
             self.refusal = str(error)
+        except MISTAKES as error:
+            self.verdict = BadSearch(f"the step `{self.step}` has a mistake: {describe(error)}")
         except BaseException as error:  # the user's step may raise anything, such as pytest's outcomes
             self.failure = describe(error)
         self.ended = time.time()

@@ -9,12 +9,17 @@ import traceback
 from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from pathlib import Path
 
 from moorings_labs.cluster import CommandFailed
 from moorings_labs.machine_side import runs_on_machine
 
+from .check_file import MODULE
+
 MAX_TEXT = 2000
 STOP_SECONDS = 5
+MISTAKES = (NameError, ImportError, AttributeError, TypeError)
+"""Errors that come from the code that raises them, and not from a fault"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,6 +30,7 @@ class Call:
     ended: float
     problem: str = ""
     is_refuted: bool = False
+    is_mistake: bool = False
 
 
 def call(function: Callable[[], object]) -> Call:
@@ -36,7 +42,7 @@ def call(function: Callable[[], object]) -> Call:
         raise
     except BaseException as error:  # pytest.fail raises no Exception
         is_refuted = isinstance(error, AssertionError) or type(error).__name__ == "Failed"
-        return Call(started, time.time(), describe(error), is_refuted)
+        return Call(started, time.time(), describe(error), is_refuted, isinstance(error, MISTAKES))
     if inspect.isawaitable(result) or inspect.isgenerator(result):
         return Call(started, time.time(), f"it returned {result!r}, whose code has not run", is_refuted=True)
     if result is None or result:
@@ -45,12 +51,13 @@ def call(function: Callable[[], object]) -> Call:
 
 
 def describe(error: BaseException) -> str:
-    """Return an error in a few lines. A bare `assert` is shown by its source."""
+    """Return an error in a few lines, with its place in the check file."""
+    frames = traceback.walk_tb(error.__traceback__)
+    places = [f"{Path(frame.f_code.co_filename).name}:{line}: " for frame, line in frames if frame.f_globals.get("__name__") == MODULE]
+    place = places[-1] if places else ""
     if isinstance(error, CommandFailed):
-        return (error.done.stderr.strip() or str(error))[-MAX_TEXT:]
-    if not str(error) and (frames := traceback.extract_tb(error.__traceback__)):
-        return f"{type(error).__name__} at {frames[-1].filename}:{frames[-1].lineno}: {frames[-1].line}"
-    return f"{type(error).__name__}: {error}"[:MAX_TEXT]
+        return place + (error.done.stderr.strip() or str(error))[-MAX_TEXT:]
+    return f"{place}{type(error).__name__}: {error}"[:MAX_TEXT].removesuffix(": ")
 
 
 class Repeater:

@@ -35,7 +35,11 @@ def text(report: Report) -> str:
         lines.append("no verdict: the machine is overloaded. Stop other work on it, or choose a smaller lab")
     elif not report.error:
         lines.append("nothing failed")
-    return "\n".join(map(printable, "\n".join(lines).splitlines()))
+    return _printable_lines("\n".join(lines))
+
+
+def _printable_lines(lines: str) -> str:
+    return "\n".join(map(printable, lines.splitlines()))
 
 
 def _coverage(report: Report) -> list[str]:
@@ -45,7 +49,7 @@ def _coverage(report: Report) -> list[str]:
     pairs = sum(pair in report.overlaps for pair in combinations(report.varieties, 2))
     possible = len(report.varieties) * (len(report.varieties) - 1) // 2
     lines = [
-        f"seed {report.seed}: {report.steps} steps in {report.rounds} rounds and {report.runs} runs, {report.seconds / 60:.1f} minutes",
+        f"seed {report.seed}, {report.seconds / 60:.1f} minutes; runs: {report.runs}, rounds: {report.rounds}, steps: {report.steps}",
         f"tried {len(kinds)} of {len(report.varieties)} kinds, and {pairs} of their {possible} pairs at the same time (-o json lists them)",
     ]
     if kinds:
@@ -61,7 +65,8 @@ def _coverage(report: Report) -> list[str]:
 
 def _finding(finding: Finding) -> list[str]:
     lengths = finding.lengths
-    lines = [f'run {finding.run}: "{finding.violation.promise}" failed after {lengths[0]} steps; shrinking: {", ".join(map(str, lengths))}']
+    shrinking = f" steps; shrinking: {', '.join(map(str, lengths))}" if lengths[0] > 1 else " step"
+    lines = [f'run {finding.run}: "{finding.violation.promise}" failed after {lengths[0]}{shrinking}']
     number = 0
     for index, steps in enumerate(finding.rounds):
         if index:
@@ -128,6 +133,7 @@ def junit(report: Report) -> str:
         failure = ElementTree.SubElement(case, "failure", message=printable(_first_line(str(report.finding.violation))))
         failure.text = text(report)
     elif is_error:
-        ElementTree.SubElement(case, "error", message=printable(report.error or "the machine is overloaded"))
+        error = ElementTree.SubElement(case, "error", message=printable(_first_line(report.error or "the machine is overloaded")))
+        error.text = _printable_lines(report.error)
     ElementTree.SubElement(case, "system-out").text = text(report)
     return ElementTree.tostring(root, encoding="unicode", xml_declaration=True) + "\n"

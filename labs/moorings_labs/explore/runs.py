@@ -9,7 +9,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 
 from moorings_labs import temporary
-from moorings_labs.cluster import Cluster
+from moorings_labs.cluster import Cluster, CommandFailed
 from moorings_labs.lab import find_lab
 from moorings_labs.picture.timeline_page import Failure
 from moorings_labs.pytest_support import failure_folder
@@ -19,7 +19,7 @@ from .overload import Meter
 from .results import Report, Settings
 from .steps import Round, line_of
 from .trial import Trial
-from .verdicts import SkippedStep, StepRefused, Violation
+from .verdicts import SkippedStep, StepRefused, Unwell, Violation
 
 FAILURES = "lab-failures"
 
@@ -71,7 +71,11 @@ def _play_round(trial: Trial, steps: Round, report: Report | None) -> None:
 def _lab(settings: Settings, run: Run) -> Iterator[Cluster]:
     name = temporary.new_name()
     with temporary.file_of(settings.cluster) as file:
-        watchdog = temporary.make(name, file, f"--failures={settings.results / FAILURES}")
+        try:
+            watchdog = temporary.make(name, file, f"--failures={settings.results / FAILURES}")
+        except CommandFailed as failure:
+            progress, _, cause = failure.done.stderr.rpartition("moorings: ")
+            raise Unwell(f"the lab does not start: {cause}{progress}".strip()) from None
     try:
         yield Cluster(name)
     finally:

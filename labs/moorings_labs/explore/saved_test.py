@@ -7,6 +7,8 @@ import json
 import os
 from pathlib import Path
 
+from moorings_core.terminal.output import printable
+
 from .results import Finding, Settings
 from .trial import RECOVERY_SECONDS
 
@@ -64,7 +66,7 @@ def render(settings: Settings, finding: Finding, path: Path) -> str:
         else:
             lines += ["trial.play(", *(f"    {step!r}," for step in steps), ")"]
     return TEMPLATE.format(
-        comments="\n".join(f"# {ascii(line[:MAX_COMMENT])[1:-1]}".replace("\\'", "'") for line in comments),
+        comments="\n".join(f"# {printable(line[:MAX_COMMENT])}" for line in comments),
         name=path.stem,
         cluster=_relative(settings.cluster, path) if isinstance(settings.cluster, Path) else repr(settings.cluster),
         arguments=", ".join(arguments),

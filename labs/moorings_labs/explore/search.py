@@ -6,7 +6,6 @@ import os
 import time
 from collections.abc import Callable, Iterator, Sequence
 
-from moorings_core.ports.errors import MooringsError
 from moorings_labs import temporary
 from moorings_labs.host import kubectl_program
 from moorings_labs.lifecycle import lab_lifecycle
@@ -19,14 +18,10 @@ from .runs import Run
 from .stage import Stage
 from .steps import Round
 from .trial import JUDGES, Trial, load_checks, require_known
-from .verdicts import BadSearch
+from .verdicts import BadSearch, Unwell
 
 ROUNDS_PER_RUN = 12
 """More would find failures that need a long history, but make each replay of one slower"""
-
-
-class Unwell(MooringsError):
-    """A promise is broken before any step, so no failure could be blamed on one."""
 
 
 def validate(settings: Settings) -> CheckFile:

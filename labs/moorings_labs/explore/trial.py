@@ -148,8 +148,8 @@ class Trial:
 
     def _watch(self) -> None:
         for performance in self.performances:
-            if performance.violation:
-                raise performance.violation
+            if performance.verdict:
+                raise performance.verdict
         for judge in self._judges:
             judge.watch()
 

@@ -28,6 +28,12 @@ class BadSearch(MooringsError):
     exit_code = 2
 
 
+class Unwell(MooringsError):
+    """A lab does not start, or breaks a promise before any step. That is no finding, because no step can be blamed."""
+
+    exit_code = 2
+
+
 class SkippedStep(UserWarning):
     """A step of a round could not be taken, so the test may have passed by accident."""
 

@@ -36,11 +36,13 @@ spec:
       volumes: [{name: data, VOLUME}]
 """
 CHECKS = """
+import os
 import socket
 
 from moorings_labs.explore import eventually, workload
 
 notes = []
+os.system("echo nor does this")
 
 @workload
 def resolve_a_name(lab):
@@ -52,7 +54,7 @@ def take_a_note(lab):
     note = f"/data/{len(notes)}"
     lab.exec("app=notes", "touch", note, timeout=5)
     notes.append(note)
-    print("this stays out of the JSON")
+    print("this does not get into the JSON")
 
 @eventually(within=0)
 def every_note_is_there(lab):

@@ -12,7 +12,7 @@ from moorings_labs.explore.check_file import Declaration
 from moorings_labs.explore.excuses import Subject
 from moorings_labs.explore.repeating import Repeater
 from moorings_labs.explore.stage import Stage
-from moorings_labs.explore.verdicts import Violation
+from moorings_labs.explore.verdicts import BadSearch, Violation
 
 from .judge import Judge
 from .traffic import REQUESTS
@@ -85,6 +85,8 @@ class Always(_Repeated):
     def watch(self) -> None:
         """Look for a refutation."""
         for failure in self._repeater.new_failures() if self._repeater else ():
+            if failure.is_mistake:
+                raise BadSearch(f"the check {self._started().name} has a mistake: {failure.problem}")
             if failure.is_refuted:
                 raise Violation(self.promise, failure.problem, since=failure.started)
 

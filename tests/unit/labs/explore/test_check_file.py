@@ -7,6 +7,7 @@ import pytest
 
 from moorings_core import cli
 from moorings_labs import temporary
+from moorings_labs.cluster import CommandFailed
 from moorings_labs.explore import check_file
 from moorings_labs.explore.check_file import Role
 from moorings_labs.explore.repeating import call
@@ -111,6 +112,22 @@ def test_each_load_has_its_own_variables(tmp_path, encoding, newline):
     assert [place_order(None), place_order(None), second.of(Role.WORKLOAD)[0].function(None)] == [1, 2, 1]
     assert [each.promise for each in first.of(Role.EVENTUALLY)] == ["every order is there"]
     assert first.steps["flush-cache"].is_harmless
+
+
+def test_a_mistake_names_its_line(tmp_path):
+    (tmp_path / "checks.py").write_text(f"{HEAD}@always\ndef check(lab):\n    lab.kubectll()")
+    (check,) = check_file.load(tmp_path / "checks.py").declarations
+    result = call(lambda: check.function(None))
+    assert result.is_mistake
+    assert result.problem.startswith("checks.py:4: AttributeError")
+
+
+def test_a_lab_that_does_not_start_is_no_finding(explore, monkeypatch):
+    failure = CommandFailed(Outcome(["up"], 1, "", "nodes  1.2 s\nmoorings: lab.manifests: no such field\n"))
+    monkeypatch.setattr(temporary, "make", lambda *arguments: raising(failure)())
+    code, errors = explore()
+    assert code == 2
+    assert "moorings: the lab does not start: lab.manifests: no such field\n" in errors
 
 
 def raising(error):

@@ -10,7 +10,8 @@ import pytest
 from moorings_labs.explore import Step, Violation, reporting, runs
 from moorings_labs.explore.results import Report, Settings
 from moorings_labs.explore.runs import Run
-from moorings_labs.explore.search import Search, Unwell
+from moorings_labs.explore.search import Search
+from moorings_labs.explore.verdicts import Unwell
 
 ROUNDS = [[Step("power-cut", "node-2", duration=1)]]
 DETAIL = 'lost <3> """orders"""\\\x1b[2J\x00\rimport os\nmore'
