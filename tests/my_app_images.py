@@ -25,6 +25,7 @@ chown postgres "$PGDATA" /var/run/postgresql
 if [ ! -e "$PGDATA/PG_VERSION" ]; then
     su postgres -c "/usr/local/bin/initdb -E UTF8"
     echo "host all all all $POSTGRES_HOST_AUTH_METHOD" >>"$PGDATA/pg_hba.conf"
+    sync "$PGDATA/pg_hba.conf"
 fi
 exec su postgres -c "exec /usr/local/bin/postgres -h '*' -c jit=off"
 """
