@@ -132,6 +132,7 @@ TURNS = [[suite for suite in OWN if str(suite) in names.split()] for names in _T
 RELEASE = (
     Suite("upgrades", "lab", command="python -m tests.upgrades", minutes=45, setup="quick"),
     Suite("faults", "matrix", command=FAULTS, parts=10),
+    Suite("explore", "proof", command="python -m tests.explore_proof", minutes=240),
     Suite("network-matrix", "triples", NETWORK_MATRIX, f"env MOORINGS_MATRIX_STRENGTH=3 {PYTEST}", minutes=65),
     Suite("crashes", "moves", MOVE_CRASHES, EVERY_CRASH, parts=4, minutes=65, setup="quick"),
     Suite("crashes", "swaps", SWAP_CRASHES, EVERY_CRASH, parts=2, minutes=65),

@@ -1,0 +1,1 @@
+"""The proof that `moorings explore` finds faults which its checks know nothing of."""
