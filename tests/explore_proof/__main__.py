@@ -6,6 +6,7 @@ import argparse
 import math
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 
 from . import attempt, subjects
 from .cases import PLANTED, REVERTED
@@ -18,6 +19,8 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m tests.explore_proof", description=__doc__)
     parser.add_argument("names", nargs="*", metavar="NAME", help=f"by default all: {', '.join(NAMES)}")
     parser.add_argument("--jobs", type=int, default=1, help="how many cases run at a time")
+    parser.add_argument("--shrink-for", default="5m", metavar="DURATION", help="as for `moorings explore`")
+    parser.add_argument("--repeat", type=int, default=3, help="as for `moorings explore`")
     options = parser.parse_args()
     if unknown := set(options.names) - set(NAMES):
         parser.error(f"no such case: {', '.join(sorted(unknown))}")
@@ -26,9 +29,10 @@ def main() -> None:
     if PLANTED.keys() & names:
         subjects.build_images()
     print(attempt.HEADER, flush=True)
+    flags = [f"--shrink-for={options.shrink_for}", f"--repeat={options.repeat}"]
     proven = 0
     with ThreadPoolExecutor(options.jobs) as pool:
-        for outcome in pool.map(attempt.run, names):
+        for outcome in pool.map(partial(attempt.run, flags=flags), names):
             print(outcome, flush=True)
             proven += not outcome.shortcoming
     required = math.ceil(REQUIRED_SHARE * len(names))

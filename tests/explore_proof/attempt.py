@@ -14,7 +14,7 @@ from . import subjects
 SEED = 7
 SEARCH_SECONDS = 600
 MAX_STEPS = 4
-OPTIONS = (f"--seed={SEED}", f"--for={SEARCH_SECONDS}s", "--recovery=25s", "--shrink-for=5m", "--repeat=3", "--results=.", "-o", "json")
+OPTIONS = (f"--seed={SEED}", f"--for={SEARCH_SECONDS}s", "--recovery=25s", "--results=.", "-o", "json")
 TIMEOUT_SECONDS = 3600
 ROW = "{:21} {:>7} {:>7} {:>6}  {:52} {}"
 HEADER = ROW.format("case", "minutes", "steps", "failed", "judge", "found")
@@ -38,20 +38,21 @@ class Outcome:
         return ROW.format(self.name, minutes, steps, failures, self.finding["promise"], verdict)
 
 
-def run(name: str) -> Outcome:
+def run(name: str, flags: list[str]) -> Outcome:
+    """flags: more for `moorings explore`."""
     folder = subjects.RESULTS / name
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir()
-    report = _explore(name, folder)
+    report = _explore(name, folder, flags)
     if not report["finding"]:
         return Outcome(name, None, report["error"].partition("\n")[0] or f"nothing failed in {report['steps']} steps")
     return Outcome(name, report["finding"], _shortcoming(name, folder, report["finding"]))
 
 
-def _explore(name: str, folder: Path) -> dict:
+def _explore(name: str, folder: Path, flags: list[str]) -> dict:
     variables = subjects.write(name, folder, is_faulty=True)
     checks = ["--check=checks.py"] if (folder / "checks.py").exists() else []
-    command = [sys.executable, "-m", "moorings_core.cli", "explore", "-f", "cluster.yaml", *checks, *OPTIONS]
+    command = [sys.executable, "-m", "moorings_core.cli", "explore", "-f", "cluster.yaml", *checks, *OPTIONS, *flags]
     with (folder / "report.json").open("w") as report, (folder / "explore.log").open("w") as log:
         subprocess.run(command, cwd=folder, env=variables, stdout=report, stderr=log, timeout=TIMEOUT_SECONDS)
     text = (folder / "report.json").read_text()
