@@ -37,13 +37,13 @@ from .performing import Performance
 from .repeating import describe
 from .stage import COMMAND_SECONDS, Stage
 from .steps import Step
-from .verdicts import BadSearch, StepRefused, Violation
+from .verdicts import BadSearch, SkippedStep, StepRefused, Violation
 
 JUDGES = ("requests", "policy", "encryption", "volumes", "api", "status", "leaks", "operations")
 """Those that can be ignored"""
 RECOVERY_SECONDS = 60.0
 START_SECONDS = 120.0
-POLL_SECONDS = 0.25
+POLL_SECONDS = 0.4
 HEAL_SECONDS = 120
 MAX_STEP_SECONDS = 3600
 CPU_WEIGHT = 4
@@ -96,7 +96,10 @@ class Trial:
         self._exits.close()
 
     def play(self, *steps: Step) -> None:
-        """Take some steps, each at its time, then heal them and judge the lab. Raises Violation, and StepRefused if none can be taken."""
+        """Take some steps, each at its time, then heal them and judge the lab.
+
+        Raises Violation, and StepRefused if no step can be taken. Warns with SkippedStep if some can't.
+        """
         self._require_valid(steps)
         self.performances = []
         for judge in self._judges:
@@ -105,8 +108,11 @@ class Trial:
             self.performances.append(Performance(self.stage, step, self._checks.steps.get(step.kind)))
         self._watch_steps(Deadline(max(step.at + step.duration for step in steps) + 3 * COMMAND_SECONDS))
         self._settle(self._recovery_seconds)
-        if all(each.refusal for each in self.performances):
-            raise StepRefused("; ".join(f"{each.step}: {each.refusal}" for each in self.performances))
+        refusals = [f"{each.step}: {each.refusal}" for each in self.performances if each.refusal]
+        if len(refusals) == len(steps):
+            raise StepRefused("; ".join(refusals))
+        if refusals:
+            warnings.warn("; ".join(refusals), SkippedStep, stacklevel=2)
 
     def _require_valid(self, steps: Collection[Step]) -> None:
         if not self._judges or self.stage.is_over.is_set() or not steps:
@@ -183,21 +189,16 @@ class Trial:
         self._watch()
 
     def _await_recovery(self, healed: float, seconds: float) -> Violation | None:
-        violation = None
+        """All judges have to be content in one pass. While one is not, asking the others would only load the machine."""
+        blocker = None
         for _ in Attempts(Deadline(seconds), POLL_SECONDS):
             self._watch()
-            violation = self._first_obstacle(healed)
-            if violation is None:
-                break
-        return violation
-
-    def _first_obstacle(self, healed: float) -> Violation | None:
+            if blocker is None or not _obstacle(blocker, healed):
+                blocker = next((judge for judge in self._judges if _obstacle(judge, healed)), None)
+            if blocker is None:
+                return None
         for judge in self._judges:
-            try:
-                obstacle = judge.obstacle(healed)
-            except (MooringsError, OSError) as error:
-                obstacle = describe(error)
-            if obstacle:
+            if obstacle := _obstacle(judge, healed):
                 return Violation(judge.promise, f"after {time.time() - healed:.0f} s: {obstacle}", since=healed)
         return None
 
@@ -206,6 +207,13 @@ class Trial:
         deadline = Deadline(HEAL_SECONDS)
         for performance in self.performances:
             performance.thread.join(deadline.remaining)
+
+
+def _obstacle(judge: Judge, healed: float) -> str:
+    try:
+        return judge.obstacle(healed)
+    except (MooringsError, OSError) as error:
+        return describe(error)
 
 
 def load_checks(path: Path | None) -> CheckFile:
