@@ -102,7 +102,14 @@ def names(checks: CheckFile) -> list[str]:
 def families(inventory: Inventory, config: ClusterConfig, checks: CheckFile, restriction: Restriction) -> list[Family]:
     """Return the families that have a wanted target in a lab."""
     own = [Family(kind, [""], 3, lasts=inspect.isgeneratorfunction(each.function)) for kind, each in checks.steps.items()]
-    everything = [*_network(inventory), *_disks(inventory), *_processes(inventory), *_operations(inventory, config), *own]
+    everything = [
+        *_network(inventory),
+        *_single_replicas(inventory),
+        *_disks(inventory),
+        *_processes(inventory),
+        *_operations(inventory, config),
+        *own,
+    ]
     wanted = [family for family in everything if restriction.allows_kind(family.kind, family.variety)]
     narrowed = [replace(family, targets=list(filter(restriction.allows_target, family.targets))) for family in wanted]
     return [family for family in narrowed if family.targets and family.variants]
@@ -125,7 +132,18 @@ def _network(inventory: Inventory) -> Iterator[Family]:
     yield Family("dns", inventory.workloads, 1, [{"answer": answer} for answer in ("servfail", "nxdomain", "timeout")])
 
 
+def _single_replicas(inventory: Inventory) -> Iterator[Family]:
+    """Replicas disagree only if a fault spares some of them."""
+    for workload, count in inventory.replicas.items():
+        variants = [{"replica": number} for number in range(count)]
+        share = 1 / len(inventory.replicas)
+        yield Family("partition", [workload], 4 * share, variants)
+        yield Family("freeze", [workload], 4 * share, variants)
+        yield Family("kill", [workload], share, variants, lasts=False)
+
+
 def _disks(inventory: Inventory) -> Iterator[Family]:
+    yield Family("power-cut", inventory.with_volumes, 6)
     for kind, weight in (("power-cut", 4), ("disk-full", 1), ("io-error", 1), ("slow-disk", 0.7)):
         yield Family(kind, inventory.with_disks, weight)
 

@@ -71,6 +71,10 @@ class CheckFile:
         return {each.kind: each for each in self.of(Role.STEP)}
 
 
+_declared: list[Declaration] = []
+"""Since the start of the last `load`. A file's variables lack the functions that a factory has made"""
+
+
 @overload
 def workload(function: Function, /) -> Function: ...
 @overload
@@ -122,7 +126,8 @@ def _declare(function: Function | None, role: Role, seconds: float, *, is_harmle
 
     def decorate(decorated: Function) -> Function:
         _require_plain(decorated, role)
-        setattr(decorated, DECLARATION, Declaration(role, decorated, seconds, is_harmless))
+        _declared.append(Declaration(role, decorated, seconds, is_harmless))
+        setattr(decorated, DECLARATION, _declared[-1])
         return decorated
 
     return decorate if function is None else decorate(function)
@@ -157,9 +162,11 @@ def load(path: Path | None) -> CheckFile:
         source = text_files.read_text(path)
     except OSError as error:
         raise BadSearch(f"{path}: {error.strerror}") from None
+    _declared.clear()
     module = _execute(source, path.absolute())
-    functions = dict.fromkeys(filter(inspect.isfunction, vars(module).values()))
-    declarations = [replace(getattr(each, DECLARATION), function=each) for each in functions if hasattr(each, DECLARATION)]
+    named = {getattr(each, DECLARATION): each for each in vars(module).values() if inspect.isfunction(each) and hasattr(each, DECLARATION)}
+    unnamed = [each for each in _declared if each not in named and each.function.__module__ == MODULE]
+    declarations = [*(replace(each, function=function) for each, function in named.items()), *unnamed]
     if not 0 < len(declarations) <= MAX_FUNCTIONS:
         decorators = "@workload, @always, @eventually or @step of moorings_labs.explore"
         raise BadSearch(f"{path}: expected 1 to {MAX_FUNCTIONS} functions with {decorators}, found {len(declarations)}")

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
 
 from moorings_core.client import resources
 from moorings_core.component_helpers.workload_health import is_expected_to_run, owner_of
@@ -30,6 +30,10 @@ class Inventory:
     has_ceph: bool = False
     workloads: tuple[str, ...] = ()
     """the user's"""
+    replicas: Mapping[str, int] = field(default_factory=dict)
+    """of those of them that have several"""
+    with_volumes: tuple[str, ...] = ()
+    """the nodes whose disk holds a volume of the user's"""
     canaries: tuple[str, ...] = ()
     """the judges' workloads that may be replaced"""
     recreated: tuple[str, ...] = ()
@@ -54,15 +58,21 @@ def read(lab: Lab) -> Inventory:
     devices = (*(device.name for device in topology.of_kind("host", "router")), *topology.racks)
     workloads = dict(_workloads(lab))
     own = f"{canaries.NAMESPACE}/"
-    unowned = [pod for pod in api_objects.list_of(lab, resources.PODS) if is_expected_to_run(pod) and not owner_of(pod)]
+    pods = list(filter(is_expected_to_run, api_objects.list_of(lab, resources.PODS)))
+    unowned = [pod for pod in pods if not owner_of(pod)]
+    with_disks = tuple(node.name for node in lab.config.lab.nodes if node.disk)
+    stateful = {pod["spec"].get("nodeName") for pod in pods if key_of(pod).namespace != canaries.NAMESPACE and _has_claim(pod)}
+    replicas = {name: item["spec"].get("replicas", 1) for name, item in sorted(workloads.items()) if not name.startswith(own)}
     claims = [claim for claim in api_objects.list_of(lab, resources.PERSISTENT_VOLUME_CLAIMS) if claim["status"].get("phase") == "Bound"]
     return Inventory(
         nodes=nodes,
         servers=lab.servers,
-        with_disks=tuple(node.name for node in lab.config.lab.nodes if node.disk),
+        with_disks=with_disks,
+        with_volumes=tuple(node for node in with_disks if node in stateful),
         devices=devices,
         has_ceph="ceph" in devices and any(entry.backend in ("ceph", "cephfs") for entry in lab.config.storage),
-        workloads=tuple(sorted(name for name in workloads if not name.startswith(own))),
+        workloads=tuple(replicas),
+        replicas={name: count for name, count in replicas.items() if count > 1},
         canaries=tuple(sorted(name for name in workloads if name.startswith(own) and "/ds/" not in name)),
         recreated=tuple(name for name, item in workloads.items() if item["spec"].get("strategy", {}).get("type") == "Recreate"),
         unowned_pods=tuple(_name("pod", pod) for pod in unowned),
@@ -88,6 +98,10 @@ def _workloads(lab: Lab) -> Iterator[tuple[str, Object]]:
         for item in api_objects.list_of(lab, resource):
             if key_of(item).namespace not in SYSTEM_NAMESPACES and item["spec"].get("replicas", 1):
                 yield _name(kind, item), item
+
+
+def _has_claim(pod: Object) -> bool:
+    return any("persistentVolumeClaim" in volume for volume in pod["spec"].get("volumes", ()))
 
 
 def _name(kind: str, item: Object) -> str:

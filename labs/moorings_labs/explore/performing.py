@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from moorings_core.ports.errors import MooringsError
-from moorings_labs import journal
+from moorings_labs import endpoints, journal
 from moorings_labs.machine_side import runs_on_machine
 
 from .check_file import Declaration
@@ -91,10 +91,18 @@ class Performance:
         with contextmanager(declaration.function)(self._stage.cluster):
             self._stage.is_over.wait(self.step.duration)
 
+    def _replica(self, number: int) -> str:
+        """Pods have other names in each lab, so a step has only their order."""
+        pods = endpoints.resolve_all(self._stage.lab, self.step.target)
+        if number not in range(len(pods)):
+            raise StepRefused(f"{self.step.target} has {len(pods)} running pods, which are counted from 0")
+        return str(pods[number])
+
     def _inject(self) -> None:
         options: dict[str, Any] = dict(self.step.options)
         try:
-            fault = self._stage.cluster.fault(self.step.kind, self.step.target, **options)
+            target = self._replica(options.pop("replica")) if "replica" in options else self.step.target
+            fault = self._stage.cluster.fault(self.step.kind, target, **options)
         except MooringsError as error:
             raise StepRefused(describe(error)) from None
         self._stage.is_over.wait(self.step.duration)

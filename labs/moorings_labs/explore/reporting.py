@@ -56,7 +56,9 @@ def _coverage(report: Report) -> list[str]:
         lines.append("  tried: " + ", ".join(f"{kind} ({count})" for kind, count in sorted(kinds.items())))
     if untried := [variety for variety in report.varieties if variety not in kinds]:
         lines.append("  not tried: " + ", ".join(untried))
-    lines += [f"  {variety} was refused: {_first_line(why)}" for variety, why in report.refusals.items() if variety in untried]
+    lines += [
+        f"  {variety} was refused or has failed: {_first_line(why)}" for variety, why in report.refusals.items() if variety in untried
+    ]
     for reason in dict.fromkeys(report.unavailable.values()):
         names = ", ".join(name for name, why in report.unavailable.items() if why == reason)
         lines.append(f"  not available: {names}: {_first_line(reason)}")

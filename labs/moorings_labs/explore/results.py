@@ -69,7 +69,7 @@ class Report:
     unavailable: dict[str, str] = field(default_factory=dict)
     """the others, with the reason"""
     tried: Counter[Pair] = field(default_factory=Counter)
-    """steps that were taken, by variety and target"""
+    """steps that were taken without an error, by variety and target"""
     overlaps: Counter[Pair] = field(default_factory=Counter)
     """pairs of varieties that were under way together"""
     refusals: dict[str, str] = field(default_factory=dict)
@@ -84,6 +84,6 @@ class Report:
         """Count the steps of a round."""
         self.rounds += 1
         self.refusals |= {each.step.variety: each.refusal or each.failure for each in performances if each.refusal or each.failure}
-        taken = [each for each in performances if each.started and not each.refusal]
+        taken = [each for each in performances if each.started and not each.refusal and not each.failure]
         self.tried.update((each.step.variety, each.step.target) for each in taken)
         self.overlaps.update(pair_of(first.step, second.step) for first, second in combinations(taken, 2) if first.overlaps(second))

@@ -4,8 +4,11 @@ from pathlib import Path
 
 import pytest
 
+from moorings_labs import endpoints
 from moorings_labs.explore import Step, Trial, Violation
 from moorings_labs.explore.verdicts import BadSearch, SkippedStep, StepRefused
+from moorings_labs.faults import records
+from moorings_labs.lab import find_lab
 from moorings_labs.pytest_plugin import temporary_lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.slow, pytest.mark.alone, pytest.mark.timeout(400)]
@@ -50,7 +53,10 @@ def test_a_judge_fails(lab, kind, promise, detail):
 
 def test_what_a_fault_explains_passes(lab):
     with Trial(lab) as trial:
-        trial.play(Step("partition", "node-1", duration=5), Step("kill", "node-2", program="agent", at=1))
+        replica = Step("freeze", "moorings-explore/deploy/replicas", replica=1, at=1, duration=1)
+        trial.play(Step("partition", "node-1", duration=5), Step("kill", "node-2", program="agent", at=1), replica)
+        targets = [fault.target for fault in records.history(find_lab(lab.name)) if fault.target_type == "pods"]
+        assert targets == [str(endpoints.resolve_all(find_lab(lab.name), replica.target)[1])]
         trial.play(Step("backup", CLAIM))
         assert [each.failure or each.refusal for each in trial.performances] == [""]
         with pytest.raises(StepRefused, match="deploy/absent"):

@@ -114,6 +114,11 @@ def test_each_load_has_its_own_variables(tmp_path, encoding, newline):
     assert first.steps["flush-cache"].is_harmless
 
 
+def test_checks_that_a_factory_makes_are_loaded(tmp_path):
+    (tmp_path / "checks.py").write_text(f"{HEAD}def make(n):\n  @always\n  def check(lab): return n\nmake(1), make(2)")
+    assert [each.function(None) for each in check_file.load(tmp_path / "checks.py").declarations] == [1, 2]
+
+
 def test_a_mistake_names_its_line(tmp_path):
     (tmp_path / "checks.py").write_text(f"{HEAD}@always\ndef check(lab):\n    lab.kubectll()")
     (check,) = check_file.load(tmp_path / "checks.py").declarations

@@ -19,6 +19,7 @@ INVENTORY = Inventory(
     devices=("ceph",),
     has_ceph=True,
     workloads=("deploy/shop", "sts/db"),
+    replicas={"deploy/shop": 2},
     canaries=("moorings-explore/deploy/replicas",),
     drainable=("node-2",),
     claims=("moorings-explore/pvc/data", "pvc/data-db-0"),
@@ -85,6 +86,10 @@ def test_steps_fit_the_lab():
     drawn = steps(4, 400, replace(INVENTORY, has_ceph=False, devices=()))
     assert {step.target for step in drawn if step.kind in catalog.GROUPS["disk"]} == {"node-2"}
     assert {step.target for step in drawn if step.kind == "drain"} == {"node-2"}
+    assert {(step.target, step.options["replica"]) for step in drawn if "replica" in step.options} == {
+        ("deploy/shop", 0),
+        ("deploy/shop", 1),
+    }
     assert not [step for step in drawn if "ceph" in str(step) or step.options.get("peer") == step.target]
 
 
