@@ -11,6 +11,7 @@ from typing import Any
 
 from moorings_core.ports.errors import MooringsError
 from moorings_labs import endpoints, journal
+from moorings_labs.faults import listing
 from moorings_labs.machine_side import runs_on_machine
 
 from .check_file import Declaration
@@ -36,6 +37,8 @@ class Performance:
         """why it was not taken"""
         self.failure = ""
         """the error of an operation, which another step may explain"""
+        self.has_missed = False
+        """whether it is a network fault that has hit no packet of an application or canary"""
         self.verdict: Violation | BadSearch | None = None
         """what ends the trial"""
         self._stage = stage
@@ -111,3 +114,4 @@ class Performance:
             fault.heal()
         except MooringsError as error:
             raise Violation("workloads recover", f"`{self.step}` does not heal: {error}", since=healing) from None
+        self.has_missed = bool(listing.doubt(fault.record))

@@ -29,6 +29,8 @@ def text(report: Report) -> str:
     """Return what was tried, and then the verdict."""
     lines = [*_coverage(report), *(f"dismissed, since its replay passed: {each}" for each in report.dismissals)]
     lines += [f"undecided, since its replay failed under overload too: {each}" for each in report.doubts]
+    if report.error:
+        lines.append(f"ended early: {_first_line(report.error)}")
     if report.finding:
         lines += _finding(report.finding)
     elif report.doubts:
@@ -54,6 +56,9 @@ def _coverage(report: Report) -> list[str]:
     ]
     if kinds:
         lines.append("  tried: " + ", ".join(f"{kind} ({count})" for kind, count in sorted(kinds.items())))
+    if report.misses:
+        misses = ", ".join(f"{kind} {target} ({count})" for (kind, target), count in sorted(report.misses.items()))
+        lines.append(f"  hit no application's packet: {misses}")
     if untried := [variety for variety in report.varieties if variety not in kinds]:
         lines.append("  not tried: " + ", ".join(untried))
     lines += [
@@ -100,9 +105,14 @@ def document(report: Report) -> dict[str, object]:
         "kinds": report.varieties,
         "unavailable": report.unavailable,
         "refusals": report.refusals,
-        "tried": [{"kind": kind, "target": target, "count": count} for (kind, target), count in sorted(report.tried.items())],
+        "tried": _counts(report.tried),
+        "misses": _counts(report.misses),
         "overlaps": [{"kinds": list(pair), "count": count} for pair, count in sorted(report.overlaps.items())],
     }
+
+
+def _counts(steps: Counter[tuple[str, str]]) -> list[dict[str, object]]:
+    return [{"kind": kind, "target": target, "count": count} for (kind, target), count in sorted(steps.items())]
 
 
 def _finding_document(finding: Finding) -> dict[str, object]:

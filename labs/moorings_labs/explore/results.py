@@ -70,6 +70,8 @@ class Report:
     """the others, with the reason"""
     tried: Counter[Pair] = field(default_factory=Counter)
     """steps that were taken without an error, by variety and target"""
+    misses: Counter[Pair] = field(default_factory=Counter)
+    """those of them that were network faults, and have hit no packet of an application or canary"""
     overlaps: Counter[Pair] = field(default_factory=Counter)
     """pairs of varieties that were under way together"""
     refusals: dict[str, str] = field(default_factory=dict)
@@ -86,4 +88,5 @@ class Report:
         self.refusals |= {each.step.variety: each.refusal or each.failure for each in performances if each.refusal or each.failure}
         taken = [each for each in performances if each.started and not each.refusal and not each.failure]
         self.tried.update((each.step.variety, each.step.target) for each in taken)
+        self.misses.update((each.step.variety, each.step.target) for each in taken if each.has_missed)
         self.overlaps.update(pair_of(first.step, second.step) for first, second in combinations(taken, 2) if first.overlaps(second))

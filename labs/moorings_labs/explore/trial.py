@@ -162,9 +162,13 @@ class Trial:
         else:
             running = [str(each.step) for each in self.performances if each.thread.is_alive()]
             raise Violation("operations end", f"still running: {', '.join(running)}")
-        first, *others = self.performances
-        if first.failure and not others and "operations" not in self._ignored:
-            raise Violation("operations succeed unless a fault explains it", f"{first.step}: {first.failure}", since=first.started)
+        self._require_a_success()
+
+    def _require_a_success(self) -> None:
+        """Only a step that was taken can explain the failure of another."""
+        failed = next((each for each in self.performances if each.failure), None)
+        if failed and "operations" not in self._ignored and all(each.failure or each.refusal for each in self.performances):
+            raise Violation("operations succeed unless a fault explains it", f"{failed.step}: {failed.failure}", since=failed.started)
 
     def _settle(self, seconds: float) -> None:
         """A kubelet's back-off grows with each kill, and is not the workload's fault."""

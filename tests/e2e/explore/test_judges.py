@@ -63,5 +63,7 @@ def test_what_a_fault_explains_passes(lab):
             trial.play(Step("partition", "deploy/absent", duration=1))
         with pytest.warns(SkippedStep, match="deploy/absent"):
             trial.play(Step("partition", "deploy/absent", duration=1), Step("delay", "server", delay="1ms"))
+        trial.play(Step("loss", "node-1", port=1, percent=50, duration=0.1), Step("delay", "node-2", port=7, delay="1ms", duration=2))
+        assert [each.has_missed for each in trial.performances] == [True, False]
         with pytest.raises(BadSearch, match="did you mean partition"):
             trial.play(Step("partiton", "node-1"))

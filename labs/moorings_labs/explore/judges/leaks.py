@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from moorings_cni.ipam import GATEWAY_SOURCE
 from moorings_cni.journal import Journal
 from moorings_core.client.resources import PERSISTENT_VOLUMES, PODS
 from moorings_core.kernel.rtnetlink import connect
@@ -35,7 +36,8 @@ def allocated_addresses(layout: Layout, node: str) -> int:
     """Return for how many pods a node's journal holds addresses."""
     entries = Journal(layout.node_root(node) / "agent/cni/attachments.journal").load()
     added = {tuple(entry["add"]["key"]) for entry in entries if "add" in entry}
-    return len(added - {tuple(entry["delete"]) for entry in entries if "delete" in entry})
+    deleted = {tuple(entry["delete"]) for entry in entries if "delete" in entry}
+    return len(added - deleted - {GATEWAY_SOURCE})
 
 
 def _of_node(lab: Lab, node: str, pods: set[str]) -> Iterator[str]:
