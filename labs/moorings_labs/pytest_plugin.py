@@ -96,7 +96,7 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> None:
     """Run the search of a marker `lab_explore`. In a fixture, a finding would count as an error and not as a failure."""
     if marker := pyfuncitem.get_closest_marker("lab_explore"):
         rights.require()
-        from .pytest_support import explore_marker
+        from .explore import marker as explore_marker
 
         config = pyfuncitem.config
         given = config.getoption("--lab-file")

@@ -1,4 +1,4 @@
-"""The marker `lab_explore`: a search as a test."""
+"""The marker `lab_explore`: a search as a test. Only the plugin imports this, because it needs pytest."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ import pytest
 from moorings_core.ports.errors import MooringsError
 from moorings_core.values.durations import flag_seconds
 from moorings_labs.bundled import cluster_files
-from moorings_labs.explore import reporting
-from moorings_labs.explore.catalog import Restriction, split_names
-from moorings_labs.explore.results import Report, Settings
-from moorings_labs.explore.search import Search
-from moorings_labs.explore.verdicts import BadSearch
+from moorings_labs.pytest_support import failure_hooks
 
-from . import failure_hooks
+from . import reporting
+from .catalog import Restriction, split_names
+from .results import Report, Settings
+from .search import Search
+from .verdicts import BadSearch
 
 MAX_SECONDS = 7 * 86400
 MAX_REPEATS = 100
