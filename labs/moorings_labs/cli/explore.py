@@ -30,6 +30,7 @@ FILE = click.Path(dir_okay=False, path_type=Path)
 @click.option("-f", "--file", type=ClusterFile(), help="cluster file, `-` for standard input, or an example; default: as for `up`")
 @click.option("--check", "checks", type=FILE, help="a Python file with your workloads, checks and steps")
 @click.option("--for", "seconds", type=Seconds(0, WEEK), default="10m", show_default=True, help="begin no round after this time")
+@click.option("--rounds", type=click.IntRange(1), help="end after so many rounds, so that a seed tries the same on a faster machine")
 @click.option("--seed", type=click.IntRange(0, 2**63), help="draw the same steps as an earlier search; default: a new one")
 @click.option("--only", multiple=True, metavar="KIND", help="draw only these kinds or groups of steps; can be repeated")
 @click.option("--skip", multiple=True, metavar="KIND", help="leave out these kinds or groups of steps; can be repeated")
@@ -45,6 +46,7 @@ def explore(
     file: Path | None,
     checks: Path | None,
     seconds: float,
+    rounds: int | None,
     seed: int | None,
     only: tuple[str, ...],
     skip: tuple[str, ...],
@@ -90,6 +92,7 @@ def explore(
             recovery=recovery,
             shrink_seconds=shrink_for,
             repeats=repeat,
+            max_rounds=rounds,
         )
         with ended_by_signals(), _stdout_on_stderr():
             Search(settings, report, lambda text: say("\n".join(map(printable, text.splitlines())))).run()

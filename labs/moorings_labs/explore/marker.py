@@ -51,6 +51,7 @@ def _settings(
     *,
     check: str | Path = "",
     duration: str | float = "10m",
+    rounds: int | None = None,
     seed: int | None = None,
     only: str | Sequence[str] = (),
     skip: str | Sequence[str] = (),
@@ -64,6 +65,8 @@ def _settings(
     here = item.path.parent
     if not isinstance(repeat, int) or not 0 <= repeat <= MAX_REPEATS or not isinstance(seed, int | None) or (seed or 0) < 0:
         raise BadSearch(f"`seed` is a whole number from 0, and `repeat` one from 0 to {MAX_REPEATS}")
+    if rounds is not None and not (isinstance(rounds, int) and rounds > 0):
+        raise BadSearch(f"`rounds` is a whole number from 1, not {rounds!r}")
     return Settings(
         cluster=_cluster(here, file or default_file),
         checks=here / check if check else None,
@@ -75,6 +78,7 @@ def _settings(
         recovery=_seconds("recovery", recovery),
         shrink_seconds=_seconds("shrink_for", shrink_for),
         repeats=repeat,
+        max_rounds=rounds,
     )
 
 

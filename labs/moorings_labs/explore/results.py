@@ -30,6 +30,7 @@ class Settings:
     recovery: float = RECOVERY_SECONDS
     shrink_seconds: float = 600
     repeats: int = 5
+    max_rounds: int | None = None
 
 
 @dataclass(slots=True)

@@ -81,7 +81,7 @@ class Search:
         return time.monotonic() - self._start
 
     def _is_over(self) -> bool:
-        return self._elapsed() >= self._settings.seconds
+        return self._elapsed() >= self._settings.seconds or self.report.rounds == self._settings.max_rounds
 
     def _run_once(self) -> None:
         report = self.report

@@ -102,7 +102,7 @@ def test_the_marker(project):
         """
 import pytest
 
-@pytest.mark.lab_explore(check="checks.py", duration=0, only="delay", target="deploy/notes")
+@pytest.mark.lab_explore(check="checks.py", rounds=1, only="delay", target="deploy/notes")
 def test_delays(): ...
 
 @pytest.mark.lab_explore(check="checks.py", duration=0, only="delete-pod", target="deploy/notes", seed=3, repeat=0)

@@ -9,7 +9,7 @@ LABS = Path(__file__).with_name("labs")
 KILLS = ("kill-server", "kill-agent")
 
 
-@pytest.mark.lab_explore(LABS / "local.yaml", duration="2m", seed=1, shrink_for=0, repeat=0)
+@pytest.mark.lab_explore(LABS / "local.yaml", rounds=3, seed=1, shrink_for=0, repeat=0)
 def test_all_steps():
     """The marker runs the search, and fails the test with its finding."""
 
@@ -18,7 +18,7 @@ def test_all_steps():
     LABS / "all-ports.yaml",
     check="all_ports.py",
     only=["own", "swap-network", "swap-proxy", "swap-storage", *KILLS],
-    duration="2m",
+    rounds=4,
     seed=1,
     shrink_for=0,
     repeat=0,

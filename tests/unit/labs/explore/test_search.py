@@ -23,17 +23,18 @@ def failed(promise="orders survive", overload="", rounds=ROUNDS):
 
 @pytest.fixture
 def search(tmp_path, monkeypatch):
-    def run(*script, repeats=0):
+    def run(*script, repeats=0, seconds=0, **options):
         remaining = list(script)
 
         def play(settings, source, report=None, saves=False):
             if report:
+                report.rounds += 1
                 report.tried["power-cut", "node-2"] += 1
             return remaining.pop(0)
 
         monkeypatch.setattr(runs, "play", play)
         (tmp_path / "cluster.yaml").write_text("lab: {profile: default}")
-        settings = Settings(tmp_path / "cluster.yaml", None, seed=7, seconds=0, results=tmp_path / "out", repeats=repeats)
+        settings = Settings(tmp_path / "cluster.yaml", None, seed=7, seconds=seconds, results=tmp_path / "out", repeats=repeats, **options)
         search = Search(settings, Report(7), print)
         search.run()
         assert not remaining
@@ -49,6 +50,10 @@ def counts(report):
 
 def test_without_a_failure(search):
     assert counts(search(Run(ROUNDS))) == (0, "0", "0")
+
+
+def test_a_number_of_rounds_ends_it(search):
+    assert search(Run(ROUNDS), Run(ROUNDS), seconds=600, max_rounds=2).rounds == 2
 
 
 def test_only_a_failure_of_the_steps_on_a_calm_machine_counts_as_a_recurrence(search):
