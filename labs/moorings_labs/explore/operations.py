@@ -14,6 +14,7 @@ from moorings_labs import endpoints
 from moorings_labs.cluster import CommandFailed, WaitTimeout
 
 from . import canaries, inventory
+from .repeating import describe
 from .stage import Stage
 from .steps import Step
 from .verdicts import StepRefused, Violation
@@ -57,7 +58,7 @@ def _run_unless_refused(stage: Stage, *words: str) -> None:
         try:
             stage.moorings(*words, "--dry-run")
         except CommandFailed:
-            raise StepRefused(failure.done.stderr.strip()) from None
+            raise StepRefused(describe(failure)) from None
         raise
 
 
@@ -80,7 +81,7 @@ def _drain(stage: Stage, step: Step) -> None:
         stage.kubectl("drain", step.target, "--ignore-daemonsets", "--delete-emptydir-data", "--timeout=60s")
         stage.is_over.wait(step.duration)
     except CommandFailed as failure:
-        raise StepRefused(failure.done.stderr.strip()) from None
+        raise StepRefused(describe(failure)) from None
     finally:
         _undo(stage, "uncordon", step.target)
 

@@ -56,7 +56,8 @@ def describe(error: BaseException) -> str:
     places = [f"{Path(frame.f_code.co_filename).name}:{line}: " for frame, line in frames if frame.f_globals.get("__name__") == MODULE]
     place = places[-1] if places else ""
     if isinstance(error, CommandFailed):
-        return place + (error.done.stderr.strip() or str(error))[-MAX_TEXT:]
+        cause = error.done.stderr.rpartition("moorings: ")[2].strip()  # after the command's target and progress
+        return place + (cause or str(error))[-MAX_TEXT:]
     return f"{place}{type(error).__name__}: {error}"[:MAX_TEXT].removesuffix(": ")
 
 
