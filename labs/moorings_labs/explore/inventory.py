@@ -9,6 +9,7 @@ from moorings_core.client import resources
 from moorings_core.component_helpers.workload_health import is_expected_to_run, owner_of
 from moorings_core.ports.objects import Object, key_of
 from moorings_labs.access import api_objects
+from moorings_labs.ceph import defaults as ceph
 from moorings_labs.lab import Lab
 
 from . import canaries
@@ -70,7 +71,7 @@ def read(lab: Lab) -> Inventory:
         with_disks=with_disks,
         with_volumes=tuple(node for node in with_disks if node in stateful),
         devices=devices,
-        has_ceph="ceph" in devices and any(entry.backend in ("ceph", "cephfs") for entry in lab.config.storage),
+        has_ceph=bool(ceph.on_own_ceph(lab.layout, lab.config.storage)),
         workloads=tuple(replicas),
         replicas={name: count for name, count in replicas.items() if count > 1},
         canaries=tuple(sorted(name for name in workloads if name.startswith(own) and "/ds/" not in name)),

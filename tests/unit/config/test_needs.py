@@ -23,6 +23,7 @@ FERRY = "network: {backend: ferry, parameters: {relays: [{name: 1.10,\n port: %s
 COMMON_WORDS = {"builtin", "cri", "etcd", "external", "image", "memory", "nftables", "none", "sqlite"}
 """Also core's own backends, and words of other meanings"""
 OTHER_MEANINGS = {
+    "what a seed draws, which another installed package must not change": "labs/explore/catalog.py",
     "the kernel's kinds of interfaces": "labs/faults/selection.py labs/faults/impairments.py",
     "a kind of volume or file system": "core/api/admission core/apis core/kubelet/volumes core/scheme core/volume_copy",
     "a kind of link": "core/kernel",
