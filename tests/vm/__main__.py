@@ -16,7 +16,9 @@ storage: tests/contracts/storage_vm/test_FILE.py, for LVM, encryption and NFS.
 
 from __future__ import annotations
 
+import compileall
 import sys
+import sysconfig
 
 from . import machine
 
@@ -54,6 +56,12 @@ EVICTION = [
 ]
 
 
+def compile_modules() -> None:
+    """Write the bytecode that uv's installs lack. The machine writes none, so each of its processes would compile all that it imports."""
+    for package in (*machine.ROOT.glob("*/moorings_*"), machine.ROOT / "tests", sysconfig.get_path("purelib")):
+        compileall.compile_dir(package, quiet=2)
+
+
 def main() -> None:
     """Boot, run, print what it prints; exit as it exits."""
     words = sys.argv[1:]
@@ -86,7 +94,7 @@ def main() -> None:
         seconds = 4 * SECONDS
         memory = 6144
     if words[:1] == ["matrix"]:
-        command = [*WITH_CGROUP_V2, *WITH_LABS_IN_MEMORY, "env", "MOORINGS_MATRIX_PROXIES=ipvs", *PYTEST, "--tb=short"]
+        command = [*WITH_CGROUP_V2, *WITH_LABS_IN_MEMORY, "env", "MOORINGS_MATRIX_PROXIES=ipvs", *PYTEST, "-vv", "--tb=short"]
         command += ["tests/e2e/network_matrix", "-k", " ".join(words[1:])]
         seconds = 4 * SECONDS
         memory = 6144
@@ -101,8 +109,11 @@ def main() -> None:
         ]
         seconds = 4 * SECONDS  # csi-sanity runs hundreds of LVM commands, each about a second under emulation
         memory = 4096
+    counted_time = words[:1] in (["policy"], ["matrix"])
+    if words[:1] in (["policy"], ["matrix"]):  # these start many processes
+        compile_modules()
     try:
-        sys.exit(machine.run(command, seconds=seconds, memory=memory, counted_time=words[:1] in (["policy"], ["matrix"])))
+        sys.exit(machine.run(command, seconds=seconds, memory=memory, counted_time=counted_time))
     except machine.MachineError as error:
         sys.exit(f"tests.vm: {error}")
 
