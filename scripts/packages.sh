@@ -27,7 +27,7 @@ missing_rows() {
 
 # Prints the folders of build/ that are missing. Each holds whole packages, which tests run without installing them.
 missing_trees() {
-    for entry in ceph:ceph vm:nfs vm:lvm vm:vm tests:bind tests:podman tests:docker tests:postgresql tests:ufw; do
+    for entry in ceph:ceph vm:nfs vm:lvm vm:selinux vm:vm tests:bind tests:podman tests:docker tests:postgresql tests:ufw; do
         if wanted "${entry%:*}" && [ ! -d "build/${entry#*:}" ]; then echo "${entry#*:}"; fi
     done
 }
@@ -93,6 +93,7 @@ tree_packages() {
         podman) set -- podman conmon ;;
         nfs) set -- nfs-common nfs-kernel-server ;;
         lvm) set -- lvm2 dmsetup dmeventd cryptsetup-bin thin-provisioning-tools udev ;;
+        selinux) set -- selinux-policy-src checkpolicy policycoreutils gawk m4 zstd ;;
         docker) set -- docker.io $(apt-cache pkgnames docker-cli | grep -x docker-cli) ;;
         postgresql) set -- $(dependencies '^postgresql-(client-)?[0-9]' postgresql postgresql-client) libpq5 ;;
     esac

@@ -11,6 +11,7 @@ sctp: ClusterNetworkPolicy with SCTP sockets, in namespaces.
 policy [FOCUS]: the four SCTP tests of its conformance suite, on a lab. 'Gress|InlineCIDR|NodePeers|PortRange' also send some SCTP.
 wireguard: that transport with the kernel's module, and with IPVS.
 matrix [EXPRESSION]: the pod network's matrix with IPVS, or those of its tests that pytest's -k selects.
+selinux [EXPRESSION]: the chart's pods under containerd, with SELinux enforcing. It needs `scripts/upstream.sh helm`.
 storage: tests/contracts/storage_vm/test_FILE.py, for LVM, encryption and NFS.
 """
 
@@ -21,6 +22,7 @@ import sys
 import sysconfig
 
 from . import machine
+from .selinux import policy
 
 SECONDS = 1800.0
 PYTEST = ["pytest", "-q", "-p", "no:cacheprovider", "-p", "no:xdist", "-p", "no:hypothesispytest", "--color=no", "--timeout=300"]
@@ -98,6 +100,13 @@ def main() -> None:
         command += ["tests/e2e/network_matrix", "-k", " ".join(words[1:])]
         seconds = 4 * SECONDS
         memory = 6144
+    kernel_parameters: tuple[str, ...] = ()
+    if words[:1] == ["selinux"]:
+        policy.build()
+        command = [*WITH_CGROUP_V2, *WITH_LOOP, *PYTEST, "-vv", "--timeout=900", "--tb=short"]
+        command += ["tests/vm/selinux/chart.py", "-k", " ".join(words[1:])]
+        kernel_parameters = policy.KERNEL_PARAMETERS
+        memory = 4096
     if len(words) == 2 and words[0] == "storage":
         command = [
             *WITH_CGROUP_V2,
@@ -110,10 +119,10 @@ def main() -> None:
         seconds = 4 * SECONDS  # csi-sanity runs hundreds of LVM commands, each about a second under emulation
         memory = 4096
     counted_time = words[:1] in (["policy"], ["matrix"])
-    if words[:1] in (["policy"], ["matrix"]):  # these start many processes
+    if words[:1] in (["policy"], ["matrix"], ["selinux"]):  # these start many processes
         compile_modules()
     try:
-        sys.exit(machine.run(command, seconds=seconds, memory=memory, counted_time=counted_time))
+        sys.exit(machine.run(command, seconds=seconds, memory=memory, counted_time=counted_time, kernel_parameters=kernel_parameters))
     except machine.MachineError as error:
         sys.exit(f"tests.vm: {error}")
 

@@ -28,6 +28,7 @@ EARLY = ("virtio_pci", "virtiofs", "overlay")
 MARK = "machine ends with "
 WORD = "moorings.machine"
 """Stands on the kernel's command line in the machine, and nowhere else."""
+KERNEL_PARAMETERS = "console=ttyS0 quiet panic=-1 mitigations=off random.trust_cpu=on no_timer_check norandmaps"
 SOCKET_SECONDS = 20.0
 PROCESSOR = ("-accel", "tcg,thread=single", "-cpu", "Westmere,+rdrand", "-smp", "1")
 """Emulating AVX or a second CPU costs more than it gains. With `norandmaps`, QEMU also reuses its translation of a program's code."""
@@ -81,7 +82,15 @@ def version() -> str:
     return found[-1].name
 
 
-def run(command: Sequence[str], *, seconds: float, memory: int = 1024, network: bool = False, counted_time: bool = False) -> int:
+def run(
+    command: Sequence[str],
+    *,
+    seconds: float,
+    memory: int = 1024,
+    network: bool = False,
+    counted_time: bool = False,
+    kernel_parameters: Sequence[str] = (),
+) -> int:
     """Run a command in the machine, as root in this repository, its output on stdout; return its exit code. Raises MachineError.
 
     network: it has a card behind NAT, and reaches what the caller reaches. Call it from a closed network namespace.
@@ -91,7 +100,7 @@ def run(command: Sequence[str], *, seconds: float, memory: int = 1024, network: 
     options += COUNTED_TIME if counted_time else ()
     with tempfile.TemporaryDirectory(prefix="machine") as scratch, _file_server(Path(scratch)) as socket:
         initramfs = _initramfs(Path(scratch), command)
-        return _boot(initramfs, socket, memory, seconds, options)
+        return _boot(initramfs, socket, memory, seconds, options, kernel_parameters)
 
 
 @contextlib.contextmanager
@@ -112,12 +121,12 @@ def _file_server(scratch: Path) -> Iterator[Path]:
         server.wait(timeout=20)
 
 
-def _boot(initramfs: Path, socket: Path, memory: int, seconds: float, options: Sequence[str]) -> int:
+def _boot(initramfs: Path, socket: Path, memory: int, seconds: float, options: Sequence[str], kernel_parameters: Sequence[str]) -> int:
     kernel = next((KERNEL / "boot").glob("vmlinuz-*"))
     arguments = [
         "qemu-system-x86_64", *PROCESSOR, "-m", str(memory), "-nodefaults", "-no-reboot",
         "-display", "none", "-serial", "stdio", "-kernel", str(kernel), "-initrd", str(initramfs),
-        "-append", f"console=ttyS0 quiet panic=-1 mitigations=off random.trust_cpu=on no_timer_check norandmaps {WORD}",
+        "-append", " ".join([KERNEL_PARAMETERS, *kernel_parameters, WORD]),
         "-object", f"memory-backend-memfd,id=memory,size={memory}M,share=on", "-numa", "node,memdev=memory",
         "-chardev", f"socket,id=files,path={socket}", "-device", "vhost-user-fs-pci,chardev=files,tag=host",
     ]  # fmt: skip

@@ -1,0 +1,1 @@
+"""The chart under SELinux: `python -m tests.vm selinux`."""
