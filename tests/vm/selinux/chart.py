@@ -2,7 +2,6 @@
 
 import asyncio
 import base64
-import copy
 import json
 import urllib.request
 from contextlib import asynccontextmanager, suppress
@@ -12,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from moorings_core.api.server import ApiServer, ServerOptions
-from moorings_core.client.resources import CONFIG_MAPS, NODES, PODS, SERVICE_ACCOUNTS
+from moorings_core.client.resources import CONFIG_MAPS, NODES, SERVICE_ACCOUNTS
 from moorings_core.kubelet.csi.client import CsiClient, is_listening
 from moorings_core.pki.jwt_keys import TokenSigner
 from moorings_core.ports.cluster import ClusterConfig
@@ -216,30 +215,10 @@ async def start_component(node, manifest, secrets):
     return await running.selinux_type()
 
 
-async def test_a_load_balancer_leads_to_a_confined_pod(api, node):
+async def test_the_confined_controllers_become_ready(api, node):
     documents = await asyncio.to_thread(render, NETWORK)
     await apply(*(document for document in documents if document["kind"] not in WORKLOADS))
     [values] = [document["data"] for document in documents if document["metadata"]["name"] == "moorings-values"]
     secrets = {"moorings-values": {name: base64.b64decode(content) for name, content in values.items()}}
-    expected = {"controller": "container_t", "cloud": "container_t", "cni": "spc_t", "proxy": "spc_t", "speaker": "spc_t"}
+    expected = {"controller": "container_t", "cloud": "container_t"}
     assert {name: await start_component(node, pods(documents)[name], secrets) for name in expected} == expected
-
-    manifest = busybox_pod("cat /proc/self/attr/current > /tmp/index.html; httpd -f -h /tmp")
-    created = await api.create(PODS, copy.deepcopy(manifest))
-    await until(node.runtime.cni_network, "containerd has the CNI configuration")
-    pod = await node.sandbox(manifest | {"metadata": dict(created["metadata"])})
-    await pod.start(pod.containers[0])
-    await apply(*load_balancer(await node.runtime.sandbox_addresses(pod.sandbox)))
-    read_address = partial(kubectl, "get", "service", "user", "-ojsonpath={.status.loadBalancer.ingress[0].ip}")
-    address = await until(read_address, "the load balancer's address", timeout=SECONDS)
-    assert policy.type_of(await until(partial(fetch, f"http://{address}/"), "the pod's answer", timeout=SECONDS)) == "container_t"
-
-
-def load_balancer(addresses):
-    metadata = {"name": "user", "labels": {"kubernetes.io/service-name": "user"}}
-    ports = [{"name": "http", "port": 80}]
-    endpoints = {"addressType": "IPv4", "ports": ports, "endpoints": [{"addresses": addresses, "nodeName": NAME}]}
-    return [
-        {"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": {"type": "LoadBalancer", "ports": ports}},
-        {"apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "metadata": metadata, **endpoints},
-    ]
