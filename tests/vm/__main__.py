@@ -11,14 +11,18 @@ sctp: ClusterNetworkPolicy with SCTP sockets, in namespaces.
 policy [FOCUS]: the four SCTP tests of its conformance suite, on a lab. 'Gress|InlineCIDR|NodePeers|PortRange' also send some SCTP.
 wireguard: that transport with the kernel's module, and with IPVS.
 matrix [EXPRESSION]: the pod network's matrix with IPVS, or those of its tests that pytest's -k selects.
+selinux [EXPRESSION]: the chart's pods under containerd, with SELinux enforcing. It needs `scripts/upstream.sh helm`.
 storage: tests/contracts/storage_vm/test_FILE.py, for LVM, encryption and NFS.
 """
 
 from __future__ import annotations
 
+import compileall
 import sys
+import sysconfig
 
 from . import machine
+from .selinux import policy
 
 SECONDS = 1800.0
 PYTEST = ["pytest", "-q", "-p", "no:cacheprovider", "-p", "no:xdist", "-p", "no:hypothesispytest", "--color=no", "--timeout=300"]
@@ -54,6 +58,12 @@ EVICTION = [
 ]
 
 
+def compile_modules() -> None:
+    """Write the bytecode that uv's installs lack. The machine writes none, so each of its processes would compile all that it imports."""
+    for package in (*machine.ROOT.glob("*/moorings_*"), machine.ROOT / "tests", sysconfig.get_path("purelib")):
+        compileall.compile_dir(package, quiet=2)
+
+
 def main() -> None:
     """Boot, run, print what it prints; exit as it exits."""
     words = sys.argv[1:]
@@ -86,10 +96,17 @@ def main() -> None:
         seconds = 4 * SECONDS
         memory = 6144
     if words[:1] == ["matrix"]:
-        command = [*WITH_CGROUP_V2, *WITH_LABS_IN_MEMORY, "env", "MOORINGS_MATRIX_PROXIES=ipvs", *PYTEST, "--tb=short"]
+        command = [*WITH_CGROUP_V2, *WITH_LABS_IN_MEMORY, "env", "MOORINGS_MATRIX_PROXIES=ipvs", *PYTEST, "-vv", "--tb=short"]
         command += ["tests/e2e/network_matrix", "-k", " ".join(words[1:])]
         seconds = 4 * SECONDS
         memory = 6144
+    kernel_parameters: tuple[str, ...] = ()
+    if words[:1] == ["selinux"]:
+        policy.build()
+        command = [*WITH_CGROUP_V2, *WITH_LOOP, *PYTEST, "-vv", "--timeout=900", "--tb=short"]
+        command += ["tests/vm/selinux/chart.py", "-k", " ".join(words[1:])]
+        kernel_parameters = policy.KERNEL_PARAMETERS
+        memory = 4096
     if len(words) == 2 and words[0] == "storage":
         command = [
             *WITH_CGROUP_V2,
@@ -101,8 +118,11 @@ def main() -> None:
         ]
         seconds = 4 * SECONDS  # csi-sanity runs hundreds of LVM commands, each about a second under emulation
         memory = 4096
+    counted_time = words[:1] in (["policy"], ["matrix"])
+    if words[:1] in (["policy"], ["matrix"], ["selinux"]):  # these start many processes
+        compile_modules()
     try:
-        sys.exit(machine.run(command, seconds=seconds, memory=memory, counted_time=words[:1] in (["policy"], ["matrix"])))
+        sys.exit(machine.run(command, seconds=seconds, memory=memory, counted_time=counted_time, kernel_parameters=kernel_parameters))
     except machine.MachineError as error:
         sys.exit(f"tests.vm: {error}")
 
