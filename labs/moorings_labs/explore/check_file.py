@@ -153,7 +153,7 @@ def _require_plain(function: object, role: Role) -> None:
 
 
 def load(path: Path | None) -> CheckFile:
-    """Execute a file anew, so that its variables start afresh. Raises BadSearch, UnreadableText."""
+    """Execute a file again, so that its variables are reset. Raises BadSearch, UnreadableText."""
     if path is None:
         return CheckFile()
     try:

@@ -109,7 +109,7 @@ class Requests(Judge):
         return "the canaries' requests get no answer" if self._in_flight > 1 else ""
 
     def verify(self) -> None:
-        """Begin to count anew."""
+        """Reset the count of lost queries."""
         self._lost_queries.clear()
 
     def stop(self) -> None:
