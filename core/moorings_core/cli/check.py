@@ -6,8 +6,8 @@ from typing import Any
 
 import click
 
-from moorings_core.findings import Verdict
 from moorings_core.operations.check.results import CHECKS, Settings
+from moorings_core.ports.findings import Verdict
 from moorings_core.terminal.finding_output import Layout
 from moorings_core.terminal.output import show
 from moorings_core.terminal.progress import say

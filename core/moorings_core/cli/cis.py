@@ -9,8 +9,8 @@ from pathlib import Path
 import click
 
 from moorings_core.compatibility.moved_modules import names_moved_to
-from moorings_core.findings import Verdict
 from moorings_core.operations.cis.rows import check_all
+from moorings_core.ports.findings import Verdict
 from moorings_core.terminal.finding_output import Layout, exit_code
 
 from .admin_connection import with_server

@@ -11,10 +11,10 @@ import click
 
 from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.config import read
-from moorings_core.findings import Finding
 from moorings_core.operations.admin_client import connected
 from moorings_core.operations.apply.options import ApplyOptions
 from moorings_core.operations.status.cluster_status import LAYOUT, cluster_status
+from moorings_core.ports.findings import Finding
 from moorings_core.terminal.finding_output import exit_code
 
 from . import cluster_lifecycle, cluster_recovery, cluster_report

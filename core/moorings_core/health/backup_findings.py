@@ -9,8 +9,8 @@ from datetime import datetime
 
 from moorings_core.component_helpers.volume_backups import FAILED, awaits_data, is_finished, repository_key
 from moorings_core.controllers.volumes.backups.schedules import overdue_message, overdue_time
-from moorings_core.findings import Finding
 from moorings_core.monitoring.health_topics import Topic
+from moorings_core.ports.findings import Finding
 from moorings_core.ports.objects import Key, Object, key_of
 
 from .snapshot import Snapshot

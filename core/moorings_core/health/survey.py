@@ -11,9 +11,9 @@ from functools import lru_cache
 
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config import cluster_map
-from moorings_core.findings import Finding
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.findings import Finding
 from moorings_core.ports.objects import Object, annotation_of, labels_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.scheme.selectors import parse_labels

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from moorings_core.findings import Finding
+from moorings_core.ports.findings import Finding
 from moorings_core.ports.objects import name_of
 from moorings_core.swaps.backend_swap import Phase, last_effective, phase_of, status_of
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from moorings_core.component_helpers.volume_moves import COMPLETED, FAILED, SWAP, phase_of
 from moorings_core.component_helpers.volume_nodes import is_released, is_stranded, stranded_advice
-from moorings_core.findings import Finding
+from moorings_core.ports.findings import Finding
 from moorings_core.ports.objects import Object, is_deleting, key_of, labels_of, name_of
 
 from .cluster_findings import some

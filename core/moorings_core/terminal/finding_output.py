@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
-from moorings_core.findings import Finding, Verdict
+from moorings_core.ports.findings import Finding, Verdict
 
 from .output import aligned
 

@@ -24,7 +24,7 @@ def doctor_command(output: str, file: Path | None = None) -> None:
     Example: moorings doctor -f cluster.yaml
     """
     from moorings_core.config import read
-    from moorings_core.findings import Verdict
+    from moorings_core.ports.findings import Verdict
     from moorings_core.terminal.finding_output import Layout, exit_code
     from moorings_core.terminal.output import show
     from moorings_labs.host import doctor, rootless_checks

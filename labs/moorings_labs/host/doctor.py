@@ -17,13 +17,14 @@ from functools import partial
 from importlib.util import find_spec
 from pathlib import Path
 
-from moorings_core import extras, findings, programs
+from moorings_core import extras, programs
 from moorings_core.config.backends import check, installed, load
 from moorings_core.config.needs import DeclaredNeed, all_needs, real_root_for
 from moorings_core.config.parameters import declaration
-from moorings_core.findings import Verdict
 from moorings_core.kernel import filesystems, packet_filter
+from moorings_core.ports import findings
 from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.findings import Verdict
 from moorings_core.ports.needs import Need
 from moorings_core.ports.parameters import Declaration
 from moorings_labs import layout

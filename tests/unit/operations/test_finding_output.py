@@ -5,7 +5,7 @@ import json
 import pytest
 
 from moorings_core.cli import check, cis, cluster
-from moorings_core.findings import Failure, Finding, Verdict
+from moorings_core.ports.findings import Failure, Finding, Verdict
 from moorings_core.terminal.finding_output import exit_code
 
 STATUS = """\

@@ -7,9 +7,9 @@ from contextlib import suppress
 
 from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import INGRESSES, NETWORK_POLICIES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, SERVICES
-from moorings_core.findings import Failed, Failure
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict, Forbidden, NotFound
+from moorings_core.ports.findings import Failed, Failure
 from moorings_core.ports.objects import Object, Resource
 
 from .waiting import attempts, together

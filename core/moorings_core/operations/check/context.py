@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 
 from moorings_core.client.resources import SERVICES
 from moorings_core.component_helpers.probe_pods import HTTP_PORT
-from moorings_core.findings import Failed
 from moorings_core.ports.client import Client
+from moorings_core.ports.findings import Failed
 from moorings_core.ports.objects import Object
 
 from .probes import Hop, Probe, Prober, direct_hop

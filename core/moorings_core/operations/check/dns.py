@@ -5,7 +5,7 @@ from __future__ import annotations
 import shlex
 from itertools import pairwise
 
-from moorings_core.findings import Failed, Failure
+from moorings_core.ports.findings import Failed, Failure
 
 from .context import Context
 from .probes import REQUEST_SECONDS, Hop, Probe

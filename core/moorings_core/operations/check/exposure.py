@@ -9,7 +9,7 @@ from moorings_core.client.resources import INGRESS_CLASSES, INGRESSES, SERVICES
 from moorings_core.client.transport import Connection, ConnectionBroken, Endpoint
 from moorings_core.client.warning_events import last_warning
 from moorings_core.component_helpers.probe_pods import url_of
-from moorings_core.findings import Failed, Failure, Skipped
+from moorings_core.ports.findings import Failed, Failure, Skipped
 from moorings_core.ports.objects import Object, Resource
 from moorings_core.ports.provisioning import ACCOUNT_RESTRICTED
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import shlex
 from itertools import permutations
 
-from moorings_core.findings import Failed, Skipped
+from moorings_core.ports.findings import Failed, Skipped
 
 from .context import Context
 from .probes import BYTES_PORT, REQUEST_SECONDS, Hop, Probe, direct_hop

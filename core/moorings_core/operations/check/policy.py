@@ -6,7 +6,7 @@ from collections.abc import Awaitable
 from dataclasses import replace
 
 from moorings_core.client.resources import NETWORK_POLICIES
-from moorings_core.findings import Failed, Skipped
+from moorings_core.ports.findings import Failed, Skipped
 
 from .context import Context
 from .probes import Probe, direct_hop

@@ -11,8 +11,8 @@ from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import PODS
 from moorings_core.client.warning_events import last_warning
 from moorings_core.component_helpers.probe_pods import SERVE, STAY, addresses_of, last_words, probe_spec, url_of
-from moorings_core.findings import Failed, Failure
 from moorings_core.ports.errors import ApiError, Forbidden
+from moorings_core.ports.findings import Failed, Failure
 from moorings_core.ports.objects import Object
 
 from .pod_exec import output_of

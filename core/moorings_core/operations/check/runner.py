@@ -8,8 +8,8 @@ from dataclasses import replace
 
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import STORAGE_CLASSES
-from moorings_core.findings import Failed, Failure, Finding, Skipped, Verdict, finding_of
 from moorings_core.ports.errors import ApiError, Forbidden
+from moorings_core.ports.findings import Failed, Failure, Finding, Skipped, Verdict, finding_of
 from moorings_core.ports.objects import Object
 
 from . import dns, exposure, pod_network, policy, services, survey, volumes

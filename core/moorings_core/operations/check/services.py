@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from moorings_core.client.resources import ENDPOINT_SLICES, SERVICES
 from moorings_core.component_helpers.probe_pods import url_of
-from moorings_core.findings import Failed, Failure
+from moorings_core.ports.findings import Failed, Failure
 from moorings_core.ports.objects import Object
 
 from .context import SERVICE_PORT, Context

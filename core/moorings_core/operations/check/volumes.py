@@ -7,8 +7,8 @@ from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_
 from moorings_core.client.warning_events import last_warning
 from moorings_core.component_helpers.probe_pods import USER, last_words, probe_spec
 from moorings_core.component_helpers.storage_class import class_of
-from moorings_core.findings import Failed, Failure, Skipped
 from moorings_core.ports.client import Client
+from moorings_core.ports.findings import Failed, Failure, Skipped
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import SIMULATED
 

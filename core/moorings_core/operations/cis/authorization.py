@@ -6,9 +6,9 @@ from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 
 from moorings_core.client.resources import EVENTS, ROLE_BINDINGS, SECRETS, SERVICE_ACCOUNTS, SUBJECT_ACCESS_REVIEWS, TOKEN_REVIEWS
-from moorings_core.findings import Failed, Skipped
 from moorings_core.pki import join_token
 from moorings_core.ports.errors import NotFound
+from moorings_core.ports.findings import Failed, Skipped
 from moorings_core.ports.objects import Object, key_of
 
 from .check import Target, require_none

@@ -8,9 +8,9 @@ from pathlib import Path
 
 from moorings_core.client.http import HttpClient
 from moorings_core.client.paging import pages_of
-from moorings_core.findings import Failed
 from moorings_core.health.cluster_findings import some
 from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.findings import Failed
 from moorings_core.ports.objects import Object, Resource
 from moorings_core.ports.simulation import REAL_NODES
 

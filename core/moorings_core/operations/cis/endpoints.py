@@ -13,8 +13,8 @@ from moorings_core.addresses import url_host
 from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import Credentials
 from moorings_core.client.resources import NODES
-from moorings_core.findings import Failed, Skipped
 from moorings_core.ports.errors import ServerTimeout, ServiceUnavailable
+from moorings_core.ports.findings import Failed, Skipped
 from moorings_core.ports.objects import Object
 
 from .check import Target, require_none

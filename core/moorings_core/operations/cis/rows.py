@@ -10,9 +10,9 @@ from collections.abc import Awaitable, Callable
 from pathlib import Path
 
 from moorings_core.client.http import HttpClient
-from moorings_core.findings import Finding, finding_of
 from moorings_core.operations.admin_client import cluster_config
 from moorings_core.ports.errors import ApiError
+from moorings_core.ports.findings import Finding, finding_of
 
 from . import authorization, endpoints, settings, source_code, workloads
 from .check import Target

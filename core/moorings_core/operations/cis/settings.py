@@ -7,9 +7,9 @@ import orjson
 from moorings_core.api.identity_lease import address_of, list_live_leases, status_of
 from moorings_core.client.resources import CONFIG_MAPS, NAMESPACES, NODES, PODS
 from moorings_core.config.parameters import declaration
-from moorings_core.findings import Failed, Skipped
 from moorings_core.limits import MAX_BODY_BYTES
 from moorings_core.ports import network
+from moorings_core.ports.findings import Failed, Skipped
 from moorings_core.ports.objects import Object
 
 from .check import Target, require_none

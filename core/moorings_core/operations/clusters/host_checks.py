@@ -6,10 +6,10 @@ from collections.abc import Iterator
 from ipaddress import ip_network
 
 from moorings_core.config.cidr_checks import AGENT_PORT
-from moorings_core.findings import Finding, Verdict
 from moorings_core.operations.bundles.platforms import ARCHITECTURES, OLDEST_GLIBC, PYTHONS
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.findings import Finding, Verdict
 from moorings_core.ports.machines import MAX_NODE_NAME
 from moorings_core.ports.proxy import HEALTH_PORT
 from moorings_core.values import names

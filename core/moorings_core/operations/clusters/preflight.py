@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
 from moorings_core.config import installation
-from moorings_core.findings import Finding
 from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.findings import Finding
 
 from .host_checks import check_host, obstacle
 from .hosts import Host, servers_of

@@ -7,11 +7,11 @@ from urllib.parse import urlsplit
 from prometheus_client.parser import text_string_to_metric_families
 
 from moorings_core.client.http import HttpClient
-from moorings_core.findings import Finding, Verdict
 from moorings_core.health.cluster_findings import SERVER_LOG
 from moorings_core.health.survey import ServerFacts, survey
 from moorings_core.operations.admin_client import cluster_config
 from moorings_core.ports.errors import MooringsError, ServerTimeout, ServiceUnavailable
+from moorings_core.ports.findings import Finding, Verdict
 from moorings_core.terminal.finding_output import Layout
 
 CERTIFICATES, BACKUP = "moorings_certificate_expiration_timestamp_seconds", "moorings_backup_last_success_timestamp_seconds"

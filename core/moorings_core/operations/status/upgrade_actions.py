@@ -9,9 +9,9 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 
 from moorings_core import release
-from moorings_core.findings import Finding
 from moorings_core.health.cluster_findings import some
 from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.findings import Finding
 
 from .upgrade_policies import PolicyUsage
 from .version_order import is_earlier

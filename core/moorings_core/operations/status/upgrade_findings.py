@@ -10,11 +10,11 @@ from moorings_core.client.problem_reports import node_problems
 from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.component_helpers.volume_moves import COMPLETED, FAILED
 from moorings_core.config import ConfigError, cloud_choice
-from moorings_core.findings import Finding
 from moorings_core.health.cluster_findings import some, version_of
 from moorings_core.kubelet import sysctls
 from moorings_core.ports import network
 from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.findings import Finding
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.release import FIRST_VERSION, FORMATS, LAB_FORMATS, VERSION
 

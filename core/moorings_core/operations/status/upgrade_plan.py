@@ -27,12 +27,12 @@ from moorings_core.component_helpers.source_ranges import requested_ranges
 from moorings_core.component_helpers.volume_moves import MOVED_FROM
 from moorings_core.config import ConfigError, cluster_map, installation, load_file, with_lab
 from moorings_core.config.validation import validate
-from moorings_core.findings import Finding
 from moorings_core.health import cluster_findings
 from moorings_core.operations.admin_client import cluster_config
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError, NotFound
+from moorings_core.ports.findings import Finding
 from moorings_core.ports.network import EGRESS_ADDRESSES
 from moorings_core.ports.objects import Object, Resource, condition_status, key_of
 from moorings_core.ports.simulation import REAL_NODES

@@ -6,7 +6,7 @@ from collections.abc import Awaitable
 from dataclasses import KW_ONLY, dataclass
 from enum import StrEnum
 
-from moorings_core.ports.errors import MooringsError
+from .errors import MooringsError
 
 
 class Verdict(StrEnum):
