@@ -6,7 +6,7 @@ import os
 from collections.abc import Sequence
 from ipaddress import IPv4Network
 
-from moorings_core.ports.provisioning import AccountAnswer, Verdict
+from moorings_core.ports.findings import Finding, Verdict
 
 REHEARSAL = "MOORINGS_REHEARSAL"
 """A variable that is 1 on the client of a lab, whose address is in `allowFrom` whatever that says"""
@@ -15,19 +15,19 @@ DOCUMENTATION = (IPv4Network("192.0.2.0/24"), IPv4Network("198.51.100.0/24"), IP
 TOPIC = "machines.allowFrom"
 
 
-def judge_allow_from(allow_from: Sequence[str], *, has_external_addresses: bool) -> AccountAnswer:
+def judge_allow_from(allow_from: Sequence[str], *, has_external_addresses: bool) -> Finding:
     """Judge the IPv4 ranges, because machines have no other addresses."""
     ranges = [IPv4Network(cidr, strict=False) for cidr in allow_from if ":" not in cidr]
     names = ", ".join(map(str, ranges))
     if all(map(_is_placeholder, ranges)):
         if os.environ.get(REHEARSAL) == "1":
-            return AccountAnswer(TOPIC, Verdict.WARNING, f"{names} is a placeholder that works only in a lab")
-        return AccountAnswer(TOPIC, Verdict.FAILED, f"{names} is a placeholder that admits nobody: write your own address, as ADDRESS/32")
+            return Finding(TOPIC, f"{names} is a placeholder that works only in a lab", verdict=Verdict.WARNING)
+        return Finding.failed(TOPIC, f"{names} is a placeholder that admits nobody: write your own address, as ADDRESS/32")
     if any(cidr.prefixlen == 0 for cidr in ranges):
-        return AccountAnswer(TOPIC, Verdict.WARNING, "every address may reach SSH and the API")
+        return Finding(TOPIC, "every address may reach SSH and the API", verdict=Verdict.WARNING)
     if has_external_addresses and not any(cidr.is_global for cidr in ranges):
-        return AccountAnswer(TOPIC, Verdict.WARNING, f"{names} is private, but the machines will see your public address: add that")
-    return AccountAnswer(TOPIC, Verdict.OK, f"if you connect from {names}")
+        return Finding(TOPIC, f"{names} is private, but the machines will see your public address: add that", verdict=Verdict.WARNING)
+    return Finding(TOPIC, f"if you connect from {names}")
 
 
 def _is_placeholder(cidr: IPv4Network) -> bool:

@@ -1,4 +1,4 @@
-"""The result of a check, as `check`, `cluster status`, `upgrade plan`, `doctor`, `cis` and the hosts' preflight report it."""
+"""The result of a check, as `check`, `cluster status`, `upgrade plan`, `doctor`, `cis`, the preflight and a cloud's account report it."""
 
 from __future__ import annotations
 
@@ -47,6 +47,11 @@ class Finding:
         """Return a finding that needs attention."""
         return cls(area, text, verdict=Verdict.FAILED, advice=advice, topic=topic)
 
+    @classmethod
+    def skipped(cls, area: str, reason: str) -> Finding:
+        """Return the finding of a check that has not run."""
+        return cls(area, reason, verdict=Verdict.SKIPPED)
+
     @property
     def is_error(self) -> bool:
         """Whether it makes the command fail."""
@@ -76,6 +81,6 @@ async def finding_of(area: str, check: Awaitable[str]) -> Finding:
     try:
         return Finding(area, await check)
     except Skipped as reason:
-        return Finding(area, str(reason), verdict=Verdict.SKIPPED)
+        return Finding.skipped(area, str(reason))
     except Failed as error:
         return Finding(area, str(error), verdict=Verdict.FAILED, failures=error.failures)

@@ -21,6 +21,7 @@ from typing import Literal, Protocol, runtime_checkable
 
 from .cluster import ClusterConfig
 from .errors import MooringsError
+from .findings import Finding
 from .machines import PoolConfig
 
 DEFAULT_USER = "moorings"
@@ -146,33 +147,12 @@ class Provisioner(Protocol):
         """Return all that the cluster has in the cloud apart from machines; after `destroy`, that is what still costs money."""
 
 
-class Verdict(StrEnum):
-    """Only FAILED stops `cluster create`. A question that the user's rights or the cloud's API don't allow is NOT_CHECKED."""
-
-    OK = "ok"
-    WARNING = "warning"
-    FAILED = "failed"
-    NOT_CHECKED = "not checked"
-
-
-@dataclass(frozen=True, slots=True)
-class AccountAnswer:
-    """What an account says about a topic, such as "permissions". The detail of a failure says what to do."""
-
-    topic: str
-    verdict: Verdict
-    detail: str = ""
-
-    def __str__(self) -> str:
-        return f"{self.topic}: {self.verdict}" + (f", {self.detail}" if self.detail else "")
-
-
 @runtime_checkable
 class AsksAccount(Protocol):
     """A provisioner that can tell in advance whether new machines are possible. `new` has the pool of each, so pools may repeat."""
 
-    def ask_account(self, new: Sequence[PoolConfig]) -> Sequence[AccountAnswer]:
-        """Return whether the account allows these machines and their infrastructure. Changes nothing."""
+    def ask_account(self, new: Sequence[PoolConfig]) -> Sequence[Finding]:
+        """Return whether the account allows these machines and their infrastructure. What can't be asked is skipped. Changes nothing."""
 
     def billed(self, new: Sequence[PoolConfig]) -> Sequence[str]:
         """Return one entry, such as "machine e2-small", for each resource that they add to the bill. Changes nothing."""

@@ -21,7 +21,7 @@ class Layout:
 
     columns: Sequence[str]
     """A format string for each column"""
-    keys: Mapping[str, str]
+    keys: Mapping[str, str] = field(default_factory=dict)
     """The field for each key in JSON"""
     words: Mapping[Verdict, str] = field(default_factory=dict)
     heading: Sequence[str] = ()
@@ -37,15 +37,21 @@ class Layout:
         """Return findings as JSON has them."""
         return [{key: fields[name] for key, name in self.keys.items()} for fields in self._fields(findings)]
 
+    def lines(self, findings: Sequence[Finding]) -> list[str]:
+        """Return one line for each finding, for a command's progress or its error. Commas separate the columns that have a value."""
+        return [", ".join(filter(None, row)) for row in self._rows(findings)]
+
+    def _rows(self, findings: Sequence[Finding]) -> list[list[str]]:
+        return [[column.format_map(fields) for column in self.columns] for fields in self._fields(findings)]
+
     def _fields(self, findings: Sequence[Finding]) -> Iterator[dict[str, Any]]:
         for number, finding in enumerate(findings, 1):
             word = self.words.get(finding.verdict, finding.verdict.value)
             yield asdict(finding) | {"number": number, "verdict": word}
 
     def _text(self, findings: Sequence[Finding]) -> str:
-        rows = [[column.format_map(fields) for column in self.columns] for fields in self._fields(findings)]
         headings = [self.heading] if self.heading else []
-        table = aligned([*headings, *rows])
+        table = aligned([*headings, *self._rows(findings)])
         paragraphs = table[: len(headings)]
         for row, finding in zip(table[len(headings) :], findings, strict=True):
             paragraphs.append(row)
@@ -54,6 +60,9 @@ class Layout:
         for finding in findings:
             paragraphs.extend(_failures(finding))
         return "\n".join(paragraphs)
+
+
+PROGRESS = Layout(("{area}: {verdict}", "{text}"))
 
 
 def _failures(finding: Finding) -> Iterator[str]:

@@ -10,8 +10,9 @@ from collections.abc import Iterator, Sequence
 from moorings_cloud.allow_from import judge_allow_from
 from moorings_cloud.aws.client import Api
 from moorings_cloud.engine.errors import CloudError
+from moorings_core.ports.findings import Finding, Verdict
 from moorings_core.ports.machines import SERVER, PoolConfig
-from moorings_core.ports.provisioning import AccountAnswer, ProvisioningContext, Verdict
+from moorings_core.ports.provisioning import ProvisioningContext
 
 from . import launch
 from .account_limits import AccountLimits
@@ -20,7 +21,7 @@ from .blueprint import Blueprint
 from .calls import POLICY_ADVICE, has_code
 from .ownership import Mark
 
-NO_DRY_RUN = AccountAnswer("other permissions, and a new account's restrictions", Verdict.NOT_CHECKED, "they show only on use")
+NO_DRY_RUN = Finding.skipped("other permissions, and a new account's restrictions", "they show only on use")
 
 
 class Account:
@@ -33,7 +34,7 @@ class Account:
         self._mark = mark
         self._images = images
 
-    def ask(self, new: Sequence[PoolConfig], *, needs_vpc: bool) -> Iterator[AccountAnswer]:
+    def ask(self, new: Sequence[PoolConfig], *, needs_vpc: bool) -> Iterator[Finding]:
         """Yield the answers. Raises CloudError."""
         blueprint = self._blueprint
         limits = AccountLimits(self._api)
@@ -66,28 +67,28 @@ class Account:
         unused = sum(not address.get("AssociationId") for address in Addresses(self._api, self._mark).listed())
         return max(servers - unused, 0)
 
-    def _may_create(self, kind: str, operation: str, **parameters: object) -> AccountAnswer:
+    def _may_create(self, kind: str, operation: str, **parameters: object) -> Finding:
         tags = self._mark.specifications(self._mark.name, kind)
         return self._dry_run(f"permission to create the {kind}", operation, TagSpecifications=tags, **parameters)
 
-    def _may_launch(self, pool: PoolConfig) -> AccountAnswer:
+    def _may_launch(self, pool: PoolConfig) -> Finding:
         """The cluster's network may not exist yet, so EC2 judges a launch in the default VPC. Only the instance itself is the same."""
         name = f"{self._mark.name}-{pool.name}-1"
         nowhere = launch.Placement("", (), "")
         arguments = dict(launch.arguments(self._context, self._mark, name, pool, self._images.of(pool), nowhere))
         del arguments["NetworkInterfaces"]
         answer = self._dry_run(f"permission to launch the pool {pool.name}", "run_instances", **arguments)
-        if answer.verdict == Verdict.FAILED and ":instance/" not in answer.detail:
-            return AccountAnswer(answer.topic, Verdict.NOT_CHECKED, "your policy allows no trial outside the cluster's network")
+        if answer.verdict == Verdict.FAILED and ":instance/" not in answer.text:
+            return Finding.skipped(answer.area, "your policy allows no trial outside the cluster's network")
         return answer
 
-    def _dry_run(self, topic: str, operation: str, **parameters: object) -> AccountAnswer:
+    def _dry_run(self, topic: str, operation: str, **parameters: object) -> Finding:
         try:
             self._api.call("ec2", operation, DryRun=True, **parameters)
         except CloudError as error:
             if has_code(error, "DryRunOperation"):
-                return AccountAnswer(topic, Verdict.OK)
+                return Finding(topic, "")
             if has_code(error, "UnauthorizedOperation"):
-                return AccountAnswer(topic, Verdict.FAILED, f"{error}. {POLICY_ADVICE}")
-            return AccountAnswer(topic, Verdict.NOT_CHECKED, str(error))
+                return Finding.failed(topic, f"{error}. {POLICY_ADVICE}")
+            return Finding.skipped(topic, str(error))
         raise CloudError(f"the endpoint has ignored DryRun and carried out {operation}: `moorings cluster delete` removes the result")

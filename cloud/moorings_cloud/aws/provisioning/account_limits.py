@@ -12,8 +12,8 @@ from functools import partial
 
 from moorings_cloud.aws.client import Api, Item, matching
 from moorings_cloud.engine.errors import CloudError
+from moorings_core.ports.findings import Finding
 from moorings_core.ports.machines import PoolConfig
-from moorings_core.ports.provisioning import AccountAnswer, Verdict
 
 from .launch import DEFAULT_TYPE, FREE_PLAN_ADVICE
 
@@ -43,44 +43,44 @@ class AccountLimits:
         self._api = api
         self._types: dict[str, Item] = {}
 
-    def plan(self, new: Sequence[PoolConfig]) -> AccountAnswer:
+    def plan(self, new: Sequence[PoolConfig]) -> Finding:
         """Return whether the account's plan allows the machines' types. Raises CloudError."""
         try:
             state = self._api.call("freetier", "get_account_plan_state")
         except CloudError as error:
-            return AccountAnswer("plan", Verdict.NOT_CHECKED, str(error))
+            return Finding.skipped("plan", str(error))
         if state["accountPlanType"] != "FREE":
-            return AccountAnswer("plan", Verdict.OK, "paid")
+            return Finding("plan", "paid")
         if barred := sorted({name for name in map(_type_of, new) if not self._described(name)["FreeTierEligible"]}):
-            return AccountAnswer("plan", Verdict.FAILED, f"this account can't launch {', '.join(barred)}: {FREE_PLAN_ADVICE}")
-        return AccountAnswer("plan", Verdict.OK, "free")
+            return Finding.failed("plan", f"this account can't launch {', '.join(barred)}: {FREE_PLAN_ADVICE}")
+        return Finding("plan", "free")
 
-    def quotas(self, new: Sequence[PoolConfig], *, vpcs: int, addresses: int) -> list[AccountAnswer]:
+    def quotas(self, new: Sequence[PoolConfig], *, vpcs: int, addresses: int) -> list[Finding]:
         """Return an answer for each quota that the machines and so many VPCs and addresses count towards. Raises CloudError."""
         answers = []
         for quota, is_spot in ((ON_DEMAND, False), (SPOT, True)):
             if needed := sum(self._standard_vcpus(_type_of(pool)) for pool in new if pool.spot == is_spot):
                 answers.append(self._room(quota, needed, partial(self._used_vcpus, is_spot=is_spot)))
         if others := sorted({name for name in map(_type_of, new) if not STANDARD_TYPE.match(name)}):
-            answers.append(AccountAnswer(f"quota of {', '.join(others)}", Verdict.NOT_CHECKED, "look it up in Service Quotas"))
+            answers.append(Finding.skipped(f"quota of {', '.join(others)}", "look it up in Service Quotas"))
         if vpcs:
             answers.append(self._room(VPCS, vpcs, self._used_vpcs))
         if addresses:
             answers.append(self._room(ADDRESSES, addresses, self._used_addresses))
         return answers
 
-    def _room(self, quota: Quota, needed: int, count_used: Callable[[], int]) -> AccountAnswer:
+    def _room(self, quota: Quota, needed: int, count_used: Callable[[], int]) -> Finding:
         topic = f"quota of {quota.title}"
         try:
             limit = int(self._applied(quota)["Value"])
             free = max(limit - count_used(), 0)
         except CloudError as error:
-            return AccountAnswer(topic, Verdict.NOT_CHECKED, str(error))
+            return Finding.skipped(topic, str(error))
         figures = f"{needed} more needed, {free} of {limit} free"
         if needed <= free:
-            return AccountAnswer(topic, Verdict.OK, figures)
+            return Finding(topic, figures)
         advice = f"free some, or request more of {quota.code} in Service Quotas for {self._api.resolved_region}"
-        return AccountAnswer(topic, Verdict.FAILED, f"{figures}: {advice}")
+        return Finding.failed(topic, f"{figures}: {advice}")
 
     def _applied(self, quota: Quota) -> Item:
         applied: Item = self._api.call("service-quotas", "get_service_quota", ServiceCode=quota.service, QuotaCode=quota.code)["Quota"]

@@ -14,9 +14,9 @@ from moorings_cloud.engine.inventory import GRACE
 from moorings_cloud.engine.model import Observed, Resource
 from moorings_cloud.engine.plan import Step
 from moorings_cloud.engine.stacks import Stacks
+from moorings_core.ports.findings import Finding
 from moorings_core.ports.machines import PoolConfig
 from moorings_core.ports.provisioning import (
-    AccountAnswer,
     CloudResource,
     ClusterSettings,
     HostKeysUnavailable,
@@ -65,7 +65,7 @@ class AwsProvisioner:
         return [CloudResource(step.key.type.replace("-", " "), step.key.name, step.reason, step.verb) for step in steps]
 
     @advising()
-    def ask_account(self, new: Sequence[PoolConfig]) -> Sequence[AccountAnswer]:
+    def ask_account(self, new: Sequence[PoolConfig]) -> Sequence[Finding]:
         """Return what the account's plan, quotas and permissions say about new machines."""
         vpc = Blueprint(self._context.config).vpc or self._site.vpc(self._existing())
         return list(self._account.ask(new, needs_vpc=not vpc))

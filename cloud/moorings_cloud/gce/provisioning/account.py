@@ -12,8 +12,8 @@ from moorings_cloud.allow_from import judge_allow_from
 from moorings_cloud.engine.errors import CloudError
 from moorings_cloud.gce.disk_types import boot_disk_type
 from moorings_cloud.gce.permissions import BUCKET, IDENTITY, permissions
+from moorings_core.ports.findings import Finding, Verdict
 from moorings_core.ports.machines import PoolConfig
-from moorings_core.ports.provisioning import AccountAnswer, Verdict
 
 from .blueprint import Blueprint
 from .instance_body import DEFAULT_TYPE, boot_disk_gib
@@ -50,23 +50,23 @@ class Account:
         self._new = new
         self._missing = missing
 
-    def ask(self, disabled: Sequence[str]) -> Iterator[AccountAnswer]:
+    def ask(self, disabled: Sequence[str]) -> Iterator[Finding]:
         """Yield the answers. `disabled` has the APIs that are yet to be enabled."""
         blueprint = self._blueprint
         if blueprint.settings.firewalls:
             yield judge_allow_from(blueprint.allow_from, has_external_addresses=blueprint.external_addresses)
         if disabled:
-            yield AccountAnswer("APIs", Verdict.WARNING, f"{', '.join(disabled)} will be enabled, and the project is then asked again")
+            yield Finding("APIs", f"{', '.join(disabled)} will be enabled, and the project is then asked again", verdict=Verdict.WARNING)
         else:
-            yield AccountAnswer("APIs", Verdict.OK)
+            yield Finding("APIs", "")
         yield self._permissions()
         if COMPUTE in disabled:
-            yield AccountAnswer("quotas", Verdict.NOT_CHECKED, f"the API {COMPUTE} is not enabled")
+            yield Finding.skipped("quotas", f"the API {COMPUTE} is not enabled")
         else:
             networks = int("network" in self._missing)
             yield _room(f"quotas in {blueprint.settings.region}", partial(regional_shortages, self._api, blueprint, self._new))
             yield _room("global quotas", partial(global_shortages, self._api, blueprint, self._new, networks))
-        yield AccountAnswer("organization policies and a free trial's limits", Verdict.NOT_CHECKED, "they show only on use")
+        yield Finding.skipped("organization policies and a free trial's limits", "they show only on use")
 
     def billed(self) -> Iterator[str]:
         """Yield each resource that costs money."""
@@ -79,19 +79,19 @@ class Account:
         if "router" in self._missing:
             yield "Cloud NAT gateway"
 
-    def _permissions(self) -> AccountAnswer:
+    def _permissions(self) -> Finding:
         topic = "permissions"
         try:
             if self._api.disabled([RESOURCE_MANAGER]):
-                return AccountAnswer(topic, Verdict.NOT_CHECKED, f"the API {RESOURCE_MANAGER} is not enabled")
+                return Finding.skipped(topic, f"the API {RESOURCE_MANAGER} is not enabled")
             lacking = self._lacking()
         except CloudError as error:
-            return AccountAnswer(topic, Verdict.NOT_CHECKED, str(error))
+            return Finding.skipped(topic, str(error))
         if not lacking:
-            return AccountAnswer(topic, Verdict.OK)
+            return Finding(topic, "")
         essential = {*FOR_MACHINES, *(name for kind, name in FOR_INFRASTRUCTURE.items() if kind in self._missing)}
         verdict = Verdict.FAILED if lacking & essential else Verdict.WARNING
-        return AccountAnswer(topic, verdict, f"on the project {self._api.project} you lack {', '.join(sorted(lacking))}; {ROLE_ADVICE}")
+        return Finding(topic, f"on the project {self._api.project} you lack {', '.join(sorted(lacking))}; {ROLE_ADVICE}", verdict=verdict)
 
     def _lacking(self) -> set[str]:
         unneeded = [BUCKET, IDENTITY] if self._blueprint.service_account else [BUCKET]
@@ -101,11 +101,11 @@ class Account:
         return set(wanted).difference(answer.get("permissions", ()))
 
 
-def _room(topic: str, read_shortages: Callable[[], Sequence[str]]) -> AccountAnswer:
+def _room(topic: str, read_shortages: Callable[[], Sequence[str]]) -> Finding:
     try:
         shortages = read_shortages()
     except CloudError as error:
-        return AccountAnswer(topic, Verdict.NOT_CHECKED, str(error))
+        return Finding.skipped(topic, str(error))
     if shortages:
-        return AccountAnswer(topic, Verdict.FAILED, f"{'; '.join(shortages)}. {QUOTA_ADVICE}")
-    return AccountAnswer(topic, Verdict.OK)
+        return Finding.failed(topic, f"{'; '.join(shortages)}. {QUOTA_ADVICE}")
+    return Finding(topic, "")

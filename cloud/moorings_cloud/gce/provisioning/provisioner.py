@@ -19,9 +19,9 @@ from moorings_cloud.engine.stacks import StackError, Stacks
 from moorings_cloud.gce.kinds import FIREWALL
 from moorings_cloud.gce.paths import last, mark_of, path_of, usual_zones
 from moorings_cloud.gce.resources import JsonResources
+from moorings_core.ports.findings import Finding
 from moorings_core.ports.machines import PoolConfig
 from moorings_core.ports.provisioning import (
-    AccountAnswer,
     CloudResource,
     ClusterSettings,
     HostKeysUnavailable,
@@ -147,7 +147,7 @@ class GceProvisioner:
         return [*apis, *map(_planned, steps)]
 
     @_advised()
-    def ask_account(self, new: Sequence[PoolConfig]) -> Sequence[AccountAnswer]:
+    def ask_account(self, new: Sequence[PoolConfig]) -> Sequence[Finding]:
         """Return what the project's APIs, permissions and quotas say about new machines."""
         return list(self._account(new).ask(self._disabled))
 

@@ -5,12 +5,16 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
-from moorings_core.ports.provisioning import AccountAnswer, AsksAccount, EnablesApis, Verdict
+from moorings_core.ports.findings import Finding, Verdict
+from moorings_core.ports.provisioning import AsksAccount, EnablesApis
+from moorings_core.terminal.finding_output import PROGRESS, Layout
 from moorings_core.terminal.output import printable
 from moorings_core.terminal.plan_review import Review
 
 from .cloud_machines import CloudMachines
 from .errors import StepFailed, listing
+
+LAYOUT = Layout(PROGRESS.columns, words={Verdict.SKIPPED: "not checked"})
 
 
 def review_account(cloud: CloudMachines, review: Review, *, has_bucket: bool) -> None:
@@ -35,7 +39,7 @@ def _bill(resources: Sequence[str], *, has_bucket: bool) -> str:
     return listing("what will be billed", lines)
 
 
-def _require_no_failure(review: Review, heading: str, answers: Sequence[AccountAnswer]) -> None:
-    review.report(listing(heading, [printable(str(answer)) for answer in answers]))
-    if failures := [f"{answer.topic}: {answer.detail}" for answer in answers if answer.verdict == Verdict.FAILED]:
+def _require_no_failure(review: Review, heading: str, answers: Sequence[Finding]) -> None:
+    review.report(listing(heading, map(printable, LAYOUT.lines(answers))))
+    if failures := [f"{answer.area}: {answer.text}" for answer in answers if answer.is_error]:
         raise StepFailed(listing("these checks failed, so nothing was created", failures))

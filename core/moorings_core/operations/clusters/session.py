@@ -14,6 +14,7 @@ from moorings_core.kernel import open_file_limit
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.machines import HostConfig
+from moorings_core.terminal.finding_output import Layout
 from moorings_core.terminal.progress import say
 from moorings_core.threads import in_thread
 
@@ -27,6 +28,8 @@ from .local_files import LocalFiles, work_directory
 from .preflight import cluster_uid, preflight
 from .releases import Bundles
 from .ssh import SshClient
+
+WARNINGS = Layout(("{verdict}: {text}",))
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,10 +101,10 @@ class Session:
     def require_fit(self, hosts: Sequence[Host], unreachable: Sequence[tuple[Target, str]]) -> None:
         """Run the preflight, and print its warnings. Raises Refused with all errors."""
         findings = preflight(self.config, hosts, self.uid)
-        for finding in findings:
-            if not finding.is_error and finding.text not in self._warnings:
-                self._warnings.add(finding.text)
-                say(f"warning: {finding.text}")
+        for warning in WARNINGS.lines([finding for finding in findings if not finding.is_error]):
+            if warning not in self._warnings:
+                self._warnings.add(warning)
+                say(warning)
         errors = [f"{target.title}: {reason}" for target, reason in unreachable]
         errors += [finding.text for finding in findings if finding.is_error]
         if errors:

@@ -9,6 +9,7 @@ from moorings_core.operations.check import survey
 from moorings_core.operations.check.results import CHECKS, Settings
 from moorings_core.operations.check.runner import run_checks
 from moorings_core.ports.errors import MooringsError
+from moorings_core.terminal.finding_output import PROGRESS
 from moorings_core.terminal.progress import say
 
 from .errors import listing
@@ -38,8 +39,8 @@ async def verify(
         names = tuple(present[:SAMPLE])
     settings = Settings(options.check_image, "", frozenset(checks), names, SAMPLE, (), False, options.timeout, SETTLE_SECONDS)
     results = await run_checks(client, settings, say)
-    for result in results:
-        say(f"  {result.area}: {result.verdict}, {result.text}")
+    for line in PROGRESS.lines(results):
+        say(f"  {line}")
     failures = [
         f"{result.area}: {failure.hop}: {failure.observed} (likely cause: {failure.cause})"
         for result in results
