@@ -36,7 +36,7 @@ if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as directory:
         server = Server(Path(directory))
         try:
-            server.start()
+            server.start(run=["api", "controllers", "scheduler"])
             with_client(server.data / "pki/admin.kubeconfig", measure)
         finally:
             server.stop()

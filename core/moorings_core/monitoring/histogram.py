@@ -19,20 +19,33 @@ def exponential_buckets(first: float, factor: float, count: int) -> list[float]:
     return [first * factor**number for number in range(count)]
 
 
-class Histogram:
+class ClassicHistogram:
     """A histogram; its last bucket counts the values above all bounds."""
 
-    __slots__ = ("bounds", "buckets", "native", "total")
+    __slots__ = ("bounds", "buckets", "total")
 
     def __init__(self, bounds: Sequence[float] = DEFAULT_BUCKETS) -> None:
         self.bounds, self.buckets, self.total = bounds, [0] * (len(bounds) + 1), 0.0
-        self.native = NativeHistogram()
 
     def observe(self, value: float) -> None:
         """Count a value."""
         self.buckets[bisect_left(self.bounds, value)] += 1
-        self.native.observe(value)
         self.total += value
+
+
+class Histogram(ClassicHistogram):
+    """One that also has native buckets, which only the API server exports."""
+
+    __slots__ = ("native",)
+
+    def __init__(self, bounds: Sequence[float] = DEFAULT_BUCKETS) -> None:
+        super().__init__(bounds)
+        self.native = NativeHistogram()
+
+    def observe(self, value: float) -> None:
+        """Count a value."""
+        super().observe(value)
+        self.native.observe(value)
 
 
 compilations, evaluations = Histogram(), Histogram()

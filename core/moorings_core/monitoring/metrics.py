@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from itertools import accumulate
 from typing import Any, Literal, NamedTuple
 
-from .histogram import DEFAULT_BUCKETS, Histogram
+from .histogram import DEFAULT_BUCKETS, ClassicHistogram
 
 HISTOGRAM_PARTS = ("bucket", "sum", "count")
 
@@ -35,12 +35,12 @@ class HistogramFamily:
         self._help = help
         self._bounds = bounds
         self._labels = labels
-        self._series: dict[tuple[str, ...], Histogram] = {}
+        self._series: dict[tuple[str, ...], ClassicHistogram] = {}
 
     def observe(self, value: float, *labels: str) -> None:
         """Count a value."""
         if labels not in self._series:
-            self._series[labels] = Histogram(self._bounds)
+            self._series[labels] = ClassicHistogram(self._bounds)
         self._series[labels].observe(value)
 
     def samples(self) -> Iterator[Metric]:

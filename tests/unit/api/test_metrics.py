@@ -1,5 +1,7 @@
 """Requests are counted and timed under upstream's names, as Prometheus reads them."""
 
+import asyncio
+
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
@@ -14,7 +16,7 @@ POD = parse("/api/v1/namespaces/d/pods/p")
 
 def samples(told: Metrics) -> dict[tuple[str, tuple[tuple[str, str], ...]], float]:
     """Return what a scraper reads of requests."""
-    families = text_string_to_metric_families(told.text().decode())
+    families = text_string_to_metric_families(asyncio.run(told.text()).decode())
     return {(s.name, tuple(sorted(s.labels.items()))): s.value for f in families for s in f.samples if "request" in s.name}
 
 

@@ -1,5 +1,6 @@
 """Native histograms, and the protobuf format that has them."""
 
+import asyncio
 import time
 from collections import Counter
 
@@ -78,7 +79,7 @@ def test_protobuf_says_what_the_text_says_and_has_native_buckets():
     for _ in range(3):
         metrics.answered(0.0, "get", POD, 200, 100)
     families = read(metrics.protobuf())
-    texts = {sample.name for family in text_string_to_metric_families(metrics.text().decode()) for sample in family.samples}
+    texts = {sample.name for family in text_string_to_metric_families(asyncio.run(metrics.text()).decode()) for sample in family.samples}
     assert {name for name in texts if "_bucket" not in name and "_sum" not in name and "_count" not in name} <= set(families)
     durations = families["apiserver_request_duration_seconds"].metric[0]
     assert {label.name: label.value for label in durations.label}["resource"] == "pods"
@@ -95,7 +96,7 @@ def test_native_histograms_of_all_codes_are_summed_for_protobuf_alone(monkeypatc
     for seconds, code in ((1.0, 200), (1.0, 404), (4.0, 409)):
         metrics.answered(100.0 - seconds, "get", POD, code)
     name = "apiserver_request_duration_seconds"
-    found = {f.name: f for f in text_string_to_metric_families(metrics.text().decode())}[name].samples
+    found = {f.name: f for f in text_string_to_metric_families(asyncio.run(metrics.text()).decode())}[name].samples
     assert [s.value for s in found if s.name == f"{name}_count" or s.labels.get("le") in ("0.8", "1.0", "4.0")] == [0, 2, 3, 3]
     assert [s.value for s in found if s.name == f"{name}_sum"] == [6.0]
     assert summed == []

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import time
 from bisect import bisect_left
 from collections import defaultdict
@@ -125,11 +126,11 @@ class Metrics:
         """Export how many audit events were written and lost."""
         self._registry.register(_AuditCounts(audit))
 
-    def text(self) -> bytes:
-        """Return everything in Prometheus' text format."""
+    async def text(self) -> bytes:
+        """Return everything in Prometheus' text format. Formatting takes most of the time, and needs no event loop."""
         for look in self.before_collect:
             look()
-        return generate_latest(self._registry)
+        return await asyncio.to_thread(generate_latest, _Collected(list(self._registry.collect())))
 
     def protobuf(self) -> bytes:
         """Return everything in Prometheus' protobuf format, which has native histograms."""
@@ -140,6 +141,14 @@ class Metrics:
         )
 
         return metrics_protobuf.encode(self._registry.collect())
+
+
+class _Collected(Collector):
+    def __init__(self, families: Sequence[Metric]) -> None:
+        self._families = families
+
+    def collect(self) -> Sequence[Metric]:
+        return self._families
 
 
 class _AuditCounts(Collector):

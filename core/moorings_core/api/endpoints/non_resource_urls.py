@@ -82,7 +82,7 @@ class NonResourceUrls:
             case ["metrics"]:
                 if prefers_protobuf(request.headers.get("accept", "")):
                     return Response(200, self._metrics.protobuf(), {"Content-Type": METRICS_PROTOBUF})
-                return Response(200, self._metrics.text(), {"Content-Type": "text/plain; version=0.0.4"})
+                return Response(200, await self._metrics.text(), {"Content-Type": "text/plain; version=0.0.4"})
             case ["metrics", "slis"]:
                 return Response(200, render(self._health.measures()), {"Content-Type": "text/plain; version=0.0.4"})
             case ["openid", "v1", "jwks"]:
