@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import sys
-from functools import partial
 from pathlib import Path
 
 import click
@@ -51,7 +50,7 @@ def status(cluster: ChosenCluster, file: Path | None, output: str) -> None:
     Example: moorings cluster status
     """
     if file is None:
-        report(cluster.run(partial(cluster_status, is_lab=cluster.target.is_lab)), output)
+        report(cluster.run(cluster_status), output)
     else:
         report(_status_by_file(cluster, file), output)
 
@@ -64,7 +63,7 @@ def _status_by_file(cluster: ChosenCluster, file: Path) -> list[Finding]:
         async with site_of(target, file, text, ApplyOptions(timeout=60.0, dry_run=True)) as site:
             if not site.has_api:
                 return [Finding.failed("servers", "no server is running", f"moorings apply -f {file}")]
-            return await connected(site.kubeconfig, partial(cluster_status, is_lab=target is not None and target.is_lab))
+            return await connected(site.kubeconfig, cluster_status)
 
     return asyncio.run(work())
 

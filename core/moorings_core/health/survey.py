@@ -11,6 +11,7 @@ from functools import lru_cache
 
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config import cluster_map
+from moorings_core.config.cluster_file import with_lab
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.findings import Finding
@@ -40,17 +41,17 @@ class ServerFacts:
     """A timestamp; 0 before the first backup, None without a schedule"""
 
 
-async def survey(client: Client, server: ServerFacts, *, needs_backups: bool = True) -> list[Finding]:
-    """Read a cluster and judge it. Raises ApiError, ConfigError."""
+async def survey(client: Client, server: ServerFacts) -> list[Finding]:
+    """Read a cluster and judge it. A lab is disposable, so it needs no backups. Raises ApiError, ConfigError."""
     now = datetime.now(UTC)
     config_map = await client.get(CONFIG_MAPS, cluster_map.NAME, cluster_map.NAMESPACE)
     snapshot = await Snapshot.read(client)
     # In a thread, or a large cluster would hold up a server's requests.
-    return await asyncio.to_thread(_judge, config_map, snapshot, server, now, needs_backups=needs_backups)
+    return await asyncio.to_thread(_judge, config_map, snapshot, server, now)
 
 
-def _judge(config_map: Object, snapshot: Snapshot, server: ServerFacts, now: datetime, *, needs_backups: bool) -> list[Finding]:
-    config, file_findings = _parse(config_map["data"][cluster_map.FILE])
+def _judge(config_map: Object, snapshot: Snapshot, server: ServerFacts, now: datetime) -> list[Finding]:
+    config, file_findings, is_lab = _parse(config_map["data"][cluster_map.FILE])
     store = json.loads(annotation_of(config_map, IN_USE) or "{}")
     real = parse_labels(REAL_NODES)
     return [
@@ -66,11 +67,12 @@ def _judge(config_map: Object, snapshot: Snapshot, server: ServerFacts, now: dat
         *findings.ca_rotation(config_map),
         *findings.cloud(config.cloud.backend, config_map, server.address),
         *findings.load_balancers(config.cloud.backend, snapshot.services),
-        *findings.backups(config.server.backups, server.newest_backup, server.address, now, required=needs_backups),
+        *findings.backups(config.server.backups, server.newest_backup, server.address, now, required=not is_lab),
     ]
 
 
 @lru_cache(maxsize=1)
-def _parse(cluster_file: str) -> tuple[ClusterConfig, tuple[Finding, ...]]:
+def _parse(cluster_file: str) -> tuple[ClusterConfig, tuple[Finding, ...], bool]:
     """Cached, because a server surveys every few seconds, and the file seldom changes."""
-    return config_of(cluster_file), tuple(findings.cluster_file(cluster_file))
+    is_lab = with_lab(cluster_file) == cluster_file
+    return config_of(cluster_file), tuple(findings.cluster_file(cluster_file)), is_lab

@@ -45,6 +45,14 @@ async def test_problems_are_counted_under_fixed_labels(api, exporter):
     assert samples(exporter) == healthy | {"bgp": 1, "certificates": 1, "components": 2}
 
 
+@pytest.mark.parametrize(("file", "count"), [("{}", 1), ("lab: {}", 0)])
+async def test_only_a_lab_needs_no_backups(api, exporter, file, count):
+    await api.client.patch(CONFIG_MAPS, "moorings", "kube-system", {"data": {"cluster.yaml": file}})
+    unscheduled = HealthExporter(api.client, lambda: ServerFacts("192.0.2.1", "[+]ping ok", {}, None))
+    await unscheduled.refresh()
+    assert samples(unscheduled)["no backups"] == count
+
+
 async def test_health_is_unknown_before_the_first_survey_and_after_a_failed_one(api, exporter):
     assert samples(exporter) == {"known": 0}
     await exporter.refresh()

@@ -33,7 +33,7 @@ async def of_lab(lab: str, kubeconfig: Path | None) -> Report:
         from_hosts.add_log_file(report, node, path)
     _add_cluster_file(report, labs(lab).cluster_file(lab))
     with report.attempt("the API"):
-        await connected(kubeconfig or labs(lab).kubeconfig(lab), partial(from_api.collect, report, is_lab=True))
+        await connected(kubeconfig or labs(lab).kubeconfig(lab), partial(from_api.collect, report))
     return _finished(report)
 
 

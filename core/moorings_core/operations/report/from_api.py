@@ -41,13 +41,13 @@ RESOURCES = (
 """Only kinds whose fields `redaction` knows. A ConfigMap or a custom resource may have a secret anywhere"""
 
 
-async def collect(report: Report, client: HttpClient, *, is_lab: bool = False) -> None:
+async def collect(report: Report, client: HttpClient) -> None:
     """Add the status, the stored cluster file and the objects. Raises ApiError or TimeoutError if the API does not answer at all."""
     async with asyncio.timeout(FIRST_ANSWER_SECONDS):
         report.add("api/version.yaml", await client.document("/version", {}))
     await asyncio.gather(
         _attempt(report, "Secrets", _learn_secrets(report, client)),
-        _attempt(report, "status", _add_status(report, client, is_lab=is_lab)),
+        _attempt(report, "status", _add_status(report, client)),
         _attempt(report, "readiness", _add_readiness(report, client)),
         _attempt(report, "the stored cluster file", _add_cluster_file(report, client)),
         *(_attempt(report, resource.plural, _add_objects(report, client, resource)) for resource in RESOURCES),
@@ -66,8 +66,8 @@ async def _learn_secrets(report: Report, client: HttpClient) -> None:
     report.knows_secrets = True
 
 
-async def _add_status(report: Report, client: HttpClient, *, is_lab: bool) -> None:
-    report.add("status.yaml", LAYOUT.records(await cluster_status(client, is_lab=is_lab)))
+async def _add_status(report: Report, client: HttpClient) -> None:
+    report.add("status.yaml", LAYOUT.records(await cluster_status(client)))
 
 
 async def _add_readiness(report: Report, client: HttpClient) -> None:

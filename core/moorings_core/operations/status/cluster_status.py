@@ -26,12 +26,12 @@ class NoMetrics(MooringsError):
     """The user may not read the server's metrics."""
 
 
-async def cluster_status(client: HttpClient, *, is_lab: bool = False) -> list[Finding]:
-    """Return the state of a cluster. A lab is disposable, so it needs no backups."""
+async def cluster_status(client: HttpClient) -> list[Finding]:
+    """Return the state of a cluster."""
     server = urlsplit(client.credentials.server).hostname or ""
     try:
         await cluster_config(client)  # its error says best what is wrong with the credentials or the cluster
-        return await survey(client, await _server_facts(client, server), needs_backups=not is_lab)
+        return await survey(client, await _server_facts(client, server))
     except (ServiceUnavailable, ServerTimeout) as error:
         return [Finding.failed("servers", f"{client.credentials.server} does not answer: {error}", SERVER_LOG.format(server))]
 

@@ -67,4 +67,4 @@ class Status(Judge):
 
 async def _read(client: HttpClient) -> list[Finding]:
     async with asyncio.timeout(READ_SECONDS):
-        return await cluster_status(client, is_lab=True)
+        return await cluster_status(client)
