@@ -7,6 +7,7 @@ import pytest
 from tests import metrics_server
 
 pytestmark = pytest.mark.lab
+API_SERVICE = "apiservice/v1beta1.metrics.k8s.io"
 BUSY = {
     "name": "main",
     "image": "moorings.dev/busybox:1",
@@ -48,3 +49,21 @@ def test_a_busy_deployment_gets_more_replicas(measured, namespace):
     assert metric["resource"]["current"]["averageUtilization"] > 100
     assert "cpu: " in measured.kubectl("get", "hpa", "busy", "-n", namespace).stdout
     measured.kubectl("rollout", "status", "deployment/busy", "-n", namespace, "--timeout=60s")
+
+
+def test_the_server_steps_aside_for_as_long_as_the_api_service_exists(measured):
+    """The server's own metrics would pass the other tests, too."""
+
+    def has_metrics():
+        return measured.kubectl("top", "nodes", check=False).returncode == 0
+
+    registration = measured.kubectl("apply", "view-last-applied", API_SERVICE).stdout
+    measured.wait_for("metrics-server's metrics", has_metrics, timeout=60)
+    measured.kubectl("scale", "-n", "kube-system", "deployment/metrics-server", "--replicas=0")
+    try:
+        measured.wait_for("no metrics", lambda: not has_metrics(), timeout=60)
+        measured.kubectl("delete", API_SERVICE)
+        measured.wait_for("the server's own metrics", has_metrics, timeout=60)
+    finally:
+        measured.apply(registration)
+        measured.kubectl("scale", "-n", "kube-system", "deployment/metrics-server", "--replicas=1")
