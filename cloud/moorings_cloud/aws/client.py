@@ -22,7 +22,7 @@ from botocore.parsers import ResponseParserError
 from moorings_cloud.engine.errors import AccessDenied, CloudError, InvalidConfiguration, OutcomeUnknown
 from moorings_cloud.engine.metadata_service import spare_foreign_metadata_services
 from moorings_cloud.engine.rate_limit import RateLimiter
-from moorings_core import extras
+from moorings_core import call_log, extras
 
 from .errors import first_line, translate
 
@@ -101,8 +101,9 @@ class Api:
             token = following
 
     def _attempt(self, service: str, operation: str, parameters: Item) -> Item:
+        request = partial(getattr(self._client(service), operation), **parameters)
         try:
-            return cast("Item", getattr(self._client(service), operation)(**parameters))
+            return cast("Item", call_log.logged(f"{service}.{operation}", request, _response))
         except NoCredentialsError:
             with self._lock:
                 self._clients.clear()  # botocore looks for credentials only when it creates a client
@@ -168,10 +169,21 @@ def _class(service: str, operation: str) -> str:
     return f"{service} targets" if operation in ("register_targets", "deregister_targets") else f"{service} write"
 
 
+def _response(outcome: Item | Exception) -> call_log.Response:
+    if isinstance(outcome, ClientError):
+        status = (outcome.response.get("ResponseMetadata") or {}).get("HTTPStatusCode")
+        code = (outcome.response.get("Error") or {}).get("Code")
+        return call_log.Response(int(status or 500), str(code or "Unknown"))
+    if isinstance(outcome, Exception):
+        return call_log.Response(call_log.NO_RESPONSE, type(outcome).__name__)
+    return call_log.Response()
+
+
 def _error(operation: str, error: Exception) -> CloudError | None:
     if isinstance(error, ClientError):
-        body, status = error.response.get("Error") or {}, (error.response.get("ResponseMetadata") or {}).get("HTTPStatusCode")
-        return translate(str(body.get("Code") or "Unknown"), str(body.get("Message") or ""), int(status or 500))
+        response = _response(error)
+        message = (error.response.get("Error") or {}).get("Message")
+        return translate(response.code, str(message or ""), response.status)
     if isinstance(error, (NoCredentialsError, PartialCredentialsError)):
         return AccessDenied(f"{error}: see docs/guides/aws.md for where credentials are looked for")
     if isinstance(error, SESSION_ERRORS):

@@ -19,8 +19,10 @@ from typing import Any
 from moorings_cloud.engine.errors import OutcomeUnknown, ResourceNotFound
 from moorings_cloud.engine.metadata_service import spare_foreign_metadata_services
 from moorings_cloud.engine.rate_limit import RateLimiter
+from moorings_core import call_log
 
 from .api_errors import operation_error, translate
+from .logged_calls import operation_of, response_of
 from .partial_lists import COMPLETENESS_FIELDS, require_complete
 from .paths import Json, last
 from .settings import Settings
@@ -150,9 +152,11 @@ class Api:
     def _call(self, service: str, method: str, fields: Mapping[str, Any], *, deletes: bool = False) -> Json:
         request = {"project": self.project} | {name: _body(name, value) for name, value in fields.items()}
         timeout = WAIT_TIMEOUT if method == "wait" else TIMEOUT
-        return self._repeated(
-            service, lambda client: _json(getattr(client, method)(request=request, retry=None, timeout=timeout)), deletes=deletes
-        )
+
+        def send(client: Any) -> Json:
+            return _json(getattr(client, method)(request=request, retry=None, timeout=timeout))
+
+        return self._repeated(service, f"{service}.{method.removesuffix('_unary')}", send, deletes=deletes)
 
     def _http(self, verb: str, path: str, parameters: Mapping[str, str | list[str]], body: Json | None = None) -> Json:
         url = f"{self._settings.endpoint.rstrip('/') or PUBLIC}/compute/v1/{path}"
@@ -161,16 +165,17 @@ class Api:
     def _request(
         self, verb: str, url: str, parameters: Mapping[str, str | list[str]], body: Json | None, headers: dict[str, str] | None = None
     ) -> Json:
-        return self._repeated(
-            PLAIN_HTTP, lambda session: _checked(session.request(verb, url, params=parameters, json=body, headers=headers, timeout=TIMEOUT))
-        )
+        def send(session: Any) -> Json:
+            return _checked(session.request(verb, url, params=parameters, json=body, headers=headers, timeout=TIMEOUT))
 
-    def _repeated(self, service: str, call: Callable[[Any], Json], *, deletes: bool = False) -> Json:
+        return self._repeated(PLAIN_HTTP, operation_of(verb, url), send)
+
+    def _repeated(self, service: str, operation: str, call: Callable[[Any], Json], *, deletes: bool = False) -> Json:
         """Make a call, again where its answer is lost: it has the same id, by which the API recognizes it."""
 
         def attempt() -> Json:
             with self._client(service) as client:
-                return call(client)
+                return call_log.logged(operation, lambda: call(client), response_of)
 
         return self._limiter.call(attempt, translate, repeat=True, deletes=deletes)
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from moorings_cloud.engine.errors import (
     AccessDenied,
@@ -21,6 +21,9 @@ from moorings_cloud.engine.errors import (
     ResourceNotFound,
     Throttled,
 )
+
+if TYPE_CHECKING:
+    from google.api_core.exceptions import GoogleAPICallError
 
 
 class Outdated(CloudError):
@@ -117,6 +120,11 @@ def operation_error(operation: Mapping[str, Any]) -> CloudError | None:
     return error_of(int(operation.get("httpErrorStatusCode") or 0), str(errors[0].get("code") or ""), message)
 
 
+def reason_of(error: GoogleAPICallError) -> str:
+    """Return the first reason of an error response, such as "notFound", or ""."""
+    return next((str(each.get("reason", "")) for each in error.errors or () if isinstance(each, Mapping)), "")
+
+
 def translate(caught: Exception) -> CloudError | None:
     """Return the engine's error for one of Google's client, or of the connection under it; None for a mistake of our own."""
     from google.api_core.exceptions import GoogleAPICallError
@@ -124,8 +132,7 @@ def translate(caught: Exception) -> CloudError | None:
     from google.protobuf.json_format import ParseError
 
     if isinstance(caught, GoogleAPICallError):
-        reasons = [str(each.get("reason", "")) for each in caught.errors or () if isinstance(each, Mapping)]
-        return error_of(int(caught.code or 0), reasons[0] if reasons else "", str(caught.message))
+        return error_of(int(caught.code or 0), reason_of(caught), str(caught.message))
     if isinstance(caught, GoogleAuthError) and not isinstance(caught, TransportError):
         return AccessDenied(f"no valid credentials for Google Cloud: {caught}"[:LONGEST])
     if isinstance(caught, (OSError, ValueError, ParseError, TransportError)):  # no answer, or one that is no JSON

@@ -10,6 +10,7 @@ from urllib.parse import quote
 from moorings_cloud.engine.errors import ResourceNotFound
 
 from .api import PLAIN_HTTP, TIMEOUT, Api, load_credentials, require_success
+from .logged_calls import operation_of
 from .paths import Json
 from .settings import Settings
 
@@ -59,7 +60,7 @@ class StorageApi(Api):
             require_success(response)
             return {"content": response.content}
 
-        return bytes(self._repeated(PLAIN_HTTP, send)["content"])
+        return bytes(self._repeated(PLAIN_HTTP, operation_of(verb, f"/{path}"), send)["content"])
 
     def _load_credentials(self) -> Any:
         return load_credentials(self._settings, [self._scope])

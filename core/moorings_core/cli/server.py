@@ -7,6 +7,7 @@ from uuid import UUID
 
 import click
 
+from moorings_core import call_log
 from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.log import setup_logging
 from moorings_core.restarts import code_stamp
@@ -35,6 +36,11 @@ from moorings_core.values.names import certificate_name
 )
 @click.option("--cluster-uid", type=click.UUID, help="the UID of a new cluster, which its kube-system namespace gets; default: random")
 @click.option("--log-level", default="INFO", show_default=True, help="the lowest level to log, such as DEBUG or INFO")
+@click.option(
+    "--cloud-call-log",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="append the operation, status and duration of each call to GCE or AWS to this file, up to 64 MiB",
+)
 def command(
     config_file: Path | None,
     data: Path,
@@ -43,9 +49,12 @@ def command(
     log_level: str,
     names: tuple[str, ...] = (),
     cluster_uid: UUID | None = None,
+    cloud_call_log: Path | None = None,
 ) -> None:
     """Run a control plane: store, API, controllers, scheduler."""
     setup_logging(log_level)
+    if cloud_call_log:
+        call_log.enable(cloud_call_log)
     code_stamp.mark_this_process()
     run_server(config_file, data, advertise, bind, Identity(str(cluster_uid or ""), names))
 

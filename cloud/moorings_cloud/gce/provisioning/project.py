@@ -48,13 +48,13 @@ class ProjectApi(Api):
     def _load_credentials(self) -> Any:
         return load_credentials(self._settings, SCOPES, quota_project=self.project)
 
-    def _repeated(self, service: str, call: Callable[[Any], Json], *, deletes: bool = False) -> Json:
+    def _repeated(self, service: str, operation: str, call: Callable[[Any], Json], *, deletes: bool = False) -> Json:
         """Only enabled APIs are called, so one that says otherwise was enabled a moment ago."""
         repeated = super()._repeated
 
         def attempt() -> Json | None:
             try:
-                return repeated(service, call, deletes=deletes)
+                return repeated(service, operation, call, deletes=deletes)
             except ApiDisabled as error:
                 if "serviceusage" in str(error):
                     raise AccessDenied(f"{error} {self.enable_command(['serviceusage'])}") from error
