@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from moorings_core.cli.cloud_acceptance import acceptance
 from moorings_core.cli.cluster_options import CONTEXT, LAB_ARGUMENT, LAB_OPTION, USER_KUBECONFIG, ChosenCluster, Default, take_cluster
 from moorings_core.cli.cluster_options import choosing_cluster as choosing_cluster
 from moorings_core.cli.options import DRY_RUN, STATUS_ADDRESS, TABLE_OUTPUT
@@ -50,6 +51,9 @@ def _guarded_kubeconfig(chosen: ChosenCluster) -> Path:
 @click.group()
 def cloud() -> None:
     """Show and change the cluster's cloud resources: load balancers, routes, quotas and orphaned resources."""
+
+
+cloud.add_command(acceptance)
 
 
 @cloud.command()

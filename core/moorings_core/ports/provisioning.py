@@ -220,6 +220,22 @@ class FindsKeptDisks(Protocol):
         """Return whose they are. The provisioner for such a UID lists and destroys them. Changes nothing."""
 
 
+@dataclass(frozen=True, slots=True)
+class TrialRules:
+    """How `moorings cloud acceptance` derives its cluster from the user's. A backend that supports it has these as `TRIAL`."""
+
+    existing_network: str
+    """The parameter of `cloud` that names a network which other clusters may share"""
+    exclusive: tuple[str, ...]
+    """The parameters of `cloud` whose values two clusters must not share"""
+    routing: tuple[str, ...]
+    """The parameters of `cloud` that only routes to pods need"""
+    disk: tuple[str, ...]
+    """The parameters of a storage class that a small disk keeps"""
+    encryption: tuple[str, ...]
+    """The parameters of a storage class that choose its encryption"""
+
+
 class ProvisionerBackend(Protocol):
     """What an entry point names."""
 

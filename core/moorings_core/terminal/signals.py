@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import io
 import os
 import signal
 import sys
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, redirect_stderr, suppress
 from types import FrameType
 from typing import NoReturn
 
@@ -27,6 +28,51 @@ def _interrupt(number: int, frame: FrameType | None) -> None:
     if signal.getsignal(signal.SIGINT) == signal.SIG_IGN:  # as in the background of a script
         raise KeyboardInterrupt
     signal.raise_signal(signal.SIGINT)
+
+
+class Interruptions:
+    """Notes Ctrl-C, SIGTERM and SIGHUP during work that has to reach its end."""
+
+    def __init__(self) -> None:
+        self._count = 0
+
+    def has_any(self) -> bool:
+        """Whether a signal has arrived."""
+        return self._count > 0
+
+    @contextmanager
+    def deferred(self, notice: str) -> Iterator[None]:
+        """Answer these signals with a notice. Progress output can't fail, since they also end the terminal or the pipe's reader."""
+        output = _UnfailingOutput(sys.stderr.fileno())
+
+        def note(number: int, frame: FrameType | None) -> None:
+            self._count += 1
+            output.write(f"{notice}\n")
+
+        wanted = [number for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP) if signal.getsignal(number) != signal.SIG_IGN]
+        known = {number: signal.signal(number, note) for number in wanted}
+        try:
+            with redirect_stderr(output):
+                yield
+        finally:
+            for number, handler in known.items():
+                signal.signal(number, handler)
+
+
+class _UnfailingOutput(io.StringIO):
+    """Writes to a descriptor without a buffer, which a signal handler could not enter safely."""
+
+    def __init__(self, descriptor: int) -> None:
+        super().__init__()
+        self._descriptor = descriptor
+
+    def fileno(self) -> int:
+        return self._descriptor
+
+    def write(self, text: str) -> int:
+        with suppress(OSError):
+            os.write(self._descriptor, text.encode(errors="replace"))
+        return len(text)
 
 
 def become(command: Sequence[str]) -> NoReturn:

@@ -9,7 +9,15 @@ from __future__ import annotations
 
 from moorings_cloud.aws import require_boto3
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.ports.provisioning import Provisioner, ProvisioningContext
+from moorings_core.ports.provisioning import Provisioner, ProvisioningContext, TrialRules
+
+TRIAL = TrialRules(
+    existing_network="vpc",
+    exclusive=("clusterName",),
+    routing=(),
+    disk=("endpoint", "fsType"),
+    encryption=("encrypted", "kmsKeyId", "luks"),
+)
 
 
 def find_cluster(config: ClusterConfig) -> str:

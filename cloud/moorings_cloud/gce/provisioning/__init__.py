@@ -9,9 +9,17 @@ from __future__ import annotations
 
 from moorings_cloud.gce import require_client
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.ports.provisioning import Provisioner, ProvisioningContext
+from moorings_core.ports.provisioning import Provisioner, ProvisioningContext, TrialRules
 
 from .provisioner import GceProvisioner
+
+TRIAL = TrialRules(
+    existing_network="network",
+    exclusive=("nodeTags",),
+    routing=("podRange",),
+    disk=("endpoint", "fsType", "type"),
+    encryption=("encrypted", "disk-encryption-kms-key"),
+)
 
 
 def find_cluster(config: ClusterConfig, /) -> str:

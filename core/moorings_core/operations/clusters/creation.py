@@ -24,11 +24,11 @@ from .session import Options, open_session
 from .verification import verify
 
 
-async def create(file: ClusterFile, options: Options, review: Review, kubeconfig_copy: Path | None = None) -> Path | None:
+async def create(file: ClusterFile, options: Options, review: Review, kubeconfig_copy: Path | None = None, uid: str = "") -> Path | None:
     """Create the cluster, or what is missing of it, and check it. Return its kubeconfig; None in a dry run. Raises MooringsError."""
     if kubeconfig_copy:
         _require_replaceable(kubeconfig_copy, file.config.name)
-    async with open_session(file, options) as session:
+    async with open_session(file, options, uid) as session:
         growth = Growth(session)
         await growth.inspect()
         title = f"cluster {file.config.name}"

@@ -39,7 +39,7 @@ class ServerChange:
         self._session = session
         self._config = session.config
         self._servers = servers
-        self._installer = ServerInstaller(session.config, session.uid, session.options.timeout)
+        self._installer = ServerInstaller(session.config, session.uid, session.options.timeout, session.options.server_flags)
         self._members = Members(session.config, session.uid)
 
     async def extend(self, text: str, seed: Seed | None) -> tuple[ApiAccess, HttpClient]:

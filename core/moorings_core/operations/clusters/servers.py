@@ -33,10 +33,11 @@ class ServerInstaller:
     Once a server has run, its settings are left to `moorings apply`. All methods raise MooringsError.
     """
 
-    def __init__(self, config: ClusterConfig, uid: str, seconds: float) -> None:
+    def __init__(self, config: ClusterConfig, uid: str, seconds: float, further_flags: Sequence[str]) -> None:
         self._config = config
         self._uid = uid
         self._seconds = seconds
+        self._further_flags = further_flags
 
     async def start_first(self, host: Host, text: str) -> None:
         """Start the server that has the cluster's keys or creates them, unless it runs."""
@@ -69,7 +70,7 @@ class ServerInstaller:
         await host.connection.change(await _store_script(host, store))
 
     def _flags(self, host: Host) -> list[str]:
-        return ["--advertise", host.server_address(self._config), "--", "--cluster-uid", self._uid]
+        return ["--advertise", host.server_address(self._config), "--", "--cluster-uid", self._uid, *self._further_flags]
 
     def _runs(self, host: Host) -> bool:
         return scripts.is_finished(host, "server", self._flags(host))

@@ -42,6 +42,7 @@ class Options:
     check: bool = True
     check_image: str = ""
     waivers: frozenset[Waiver] = frozenset()
+    server_flags: Sequence[str] = ()
 
 
 @dataclass(slots=True)

@@ -1,0 +1,91 @@
+"""`moorings cloud acceptance`. The cloud package adds it to its verbs."""
+
+from __future__ import annotations
+
+import os
+from datetime import UTC, datetime
+from pathlib import Path
+
+import click
+
+from moorings_core.operations.acceptance import OPTIONAL_STEPS
+from moorings_core.terminal.finding_output import Layout, exit_code
+from moorings_core.terminal.plan_review import ask, is_at_terminal
+from moorings_core.terminal.signals import Interruptions, ended_by_signals
+
+from .cluster_lifecycle import BUNDLES, CHECK_IMAGE, FILE, NEW_FILE
+from .option_types import WholeSeconds
+from .options import DRY_RUN
+from .plan_options import YES
+
+LAYOUT = Layout(("{area}", "{verdict}", "{text}"), heading=("STEP", "RESULT", "DETAIL"))
+INTERRUPTED = 130
+
+
+@click.command()
+@FILE
+@DRY_RUN
+@YES
+@click.option("--skip", multiple=True, type=click.Choice(OPTIONAL_STEPS), help="leave out this step; repeatable")
+@click.option("--out", type=NEW_FILE, help="the transcript to create; default: moorings-acceptance-TIME.json")
+@click.option("--delete-only", is_flag=True, allow_from_autoenv=False, help="only delete what a killed run has left")
+@BUNDLES
+@CHECK_IMAGE
+@click.option(
+    "--timeout",
+    type=WholeSeconds(1, 3600),
+    default=900,
+    show_default=True,
+    help="seconds to wait for each machine, pod, disk or load balancer",
+)
+def acceptance(
+    file: Path,
+    dry_run: bool,
+    yes: bool,
+    skip: tuple[str, ...],
+    out: Path | None,
+    delete_only: bool,
+    bundles: tuple[Path, ...],
+    check_image: str,
+    timeout: int,
+) -> None:
+    """Test moorings in your account on GCE or AWS, with a billed trial cluster of two machines that is always deleted.
+
+    The file's own cluster is not touched. The transcript of the calls to the cloud has no names, addresses or keys.
+
+    Example: moorings cloud acceptance -f aws.yaml
+    """
+    from moorings_core.operations.acceptance.run import Request, run
+    from moorings_core.operations.clusters.cluster_text import ClusterFile
+    from moorings_core.operations.clusters.session import Options
+
+    def confirm() -> None:
+        if not yes:
+            _ask_for_consent()
+
+    path = out or Path(f"moorings-acceptance-{datetime.now(UTC):%Y%m%d-%H%M%S}.json")
+    request = Request(Options(timeout, dry_run, bundles, check_image=check_image), frozenset(skip), path, delete_only, confirm)
+    if not (dry_run or delete_only):
+        _require_creatable(request.transcript)
+        _require_creatable(request.report)
+    interruptions = Interruptions()
+    with ended_by_signals():
+        findings = run(ClusterFile.load(file), request, interruptions)
+    if findings:
+        LAYOUT.show(findings)
+        is_deleted = not findings[-1].is_error
+        raise SystemExit(INTERRUPTED if interruptions.has_any() and is_deleted else exit_code(findings))
+
+
+def _require_creatable(path: Path) -> None:
+    if os.path.lexists(path):
+        raise click.UsageError(f"{path} exists: remove it, or choose another file with --out")
+    if not (path.parent.is_dir() and os.access(path.parent, os.W_OK)):
+        raise click.UsageError(f"{path.parent.absolute()} is not a writable directory: choose another file with --out")
+
+
+def _ask_for_consent() -> None:
+    if not is_at_terminal():
+        raise click.UsageError("nothing was created: confirmation needs a terminal, so pass --yes")
+    if ask("Create this trial cluster? [y/N]").lower() not in ("y", "yes"):
+        raise click.UsageError("nothing was created")

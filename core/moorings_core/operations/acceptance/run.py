@@ -1,0 +1,111 @@
+"""One run of `moorings cloud acceptance`, from an earlier run's leftovers to the transcript."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from moorings_core import atomic_files, call_log
+from moorings_core.operations.clusters import creation
+from moorings_core.operations.clusters.cloud_machines import CloudMachines
+from moorings_core.operations.clusters.cluster_text import ClusterFile
+from moorings_core.operations.clusters.local_files import work_directory
+from moorings_core.operations.clusters.session import Options
+from moorings_core.ports.findings import Finding
+from moorings_core.terminal.plan_review import Review
+from moorings_core.terminal.progress import say
+from moorings_core.terminal.signals import Interruptions
+
+from . import STEPS, cleanup, transcript, trial_file
+from .transcript import CREATOR_CALLS, SERVER_CALLS, StepResult
+from .trial_process import Order, results_of
+
+NOTICE = "interrupted: the trial cluster is being deleted. If you kill this command, repeat it with --delete-only"
+
+
+@dataclass(frozen=True, slots=True)
+class Request:
+    """The command's options. confirm: returns if the user accepts the bill, and raises otherwise."""
+
+    options: Options
+    skipped: frozenset[str]
+    transcript: Path
+    deletes_only: bool
+    confirm: Callable[[], None]
+
+    @property
+    def report(self) -> Path:
+        """The archive with the logs of a trial that has failed."""
+        return self.transcript.with_name(f"{self.transcript.stem}-report.tar.gz")
+
+
+def run(source: ClusterFile, request: Request, interruptions: Interruptions) -> list[Finding]:
+    """Return the results, of which the deletion's is the last; none in a dry run. Raises MooringsError before anything is created."""
+    start = time.time()
+    name = trial_file.trial_name(source.config.name)
+    with work_directory(f"{name}.acceptance", is_exclusive=True) as directory:
+        call_log.enable(directory / CREATOR_CALLS)
+        file = trial_file.write(source, directory, request.skipped)
+        cloud = CloudMachines(file, dry_run=True)
+        if uid := cleanup.leftover_uid(file, cloud):
+            say(f"an earlier run has left the cluster {name}, which has to be deleted first")
+            if request.options.dry_run:
+                return []
+            with interruptions.deferred(NOTICE):
+                deletion = cleanup.delete(file, uid)
+            if deletion.is_error or request.deletes_only or interruptions.has_any():
+                return [deletion]
+        elif request.deletes_only:
+            return [Finding(cleanup.STEP, f"this account and region have no cluster {name}")]
+
+        file = trial_file.write(source, directory, request.skipped, cloud.provisioner.default_zones()[0])
+        _show_bill(file, request.options)
+        if request.options.dry_run:
+            return []
+        request.confirm()
+        with interruptions.deferred(NOTICE):
+            order = Order(file, request.options, trial_file.new_uid(), request.skipped, directory, request.report)
+            steps = _try_and_delete(order, interruptions)
+            problems = _write_transcript(request.transcript, order, start, steps)
+        return [*problems, *(step.finding for step in steps)]
+
+
+def _show_bill(file: ClusterFile, options: Options) -> None:
+    review = Review(dry_run=True) if options.dry_run else Review(dry_run=True, write=say)
+    asyncio.run(creation.create(file, replace(options, dry_run=True), review))
+
+
+def _try_and_delete(order: Order, interruptions: Interruptions) -> list[StepResult]:
+    steps = []
+    start = time.time()
+    try:
+        for step in results_of(order, interruptions.has_any):
+            steps.append(step)
+            start = time.time()
+        if unfinished := STEPS[len(steps) :]:
+            reason = "interrupted" if interruptions.has_any() else "its process has ended unexpectedly"
+            steps.append(StepResult.ending_now(Finding.failed(unfinished[0], reason), start))
+    finally:
+        start = time.time()
+        steps.append(StepResult.ending_now(cleanup.delete(order.file, order.uid), start))
+    return steps
+
+
+def _write_transcript(path: Path, order: Order, start: float, steps: list[StepResult]) -> list[Finding]:
+    """Return a failure instead of raising it, so that the results are still printed."""
+    logs = {caller: _calls(order.directory / caller) for caller in (CREATOR_CALLS, SERVER_CALLS)}
+    try:
+        atomic_files.write(path, transcript.render(order.file.config.cloud.backend, start, steps, logs).encode(), 0o644)
+    except OSError as error:
+        return [Finding.failed("transcript", str(error))]
+    say(f"transcript: {path}")
+    if order.report.exists():
+        say(f"logs, with names and addresses: {order.report}")
+    return []
+
+
+def _calls(log: Path) -> list[call_log.Call]:
+    return list(dict.fromkeys(call_log.parse(log.read_text()))) if log.exists() else []
