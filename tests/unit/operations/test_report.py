@@ -33,6 +33,7 @@ def written(report, directory):
         "agent --token PLANTED",
         "Authorization: Bearer PLANTED123",
         "proxy=http://user:a@PLANTED@proxy.example:3128/",
+        'Get "http://10.64.0.2/health?full=1&sig=PLANTED": refused',
         "got eyJhbGciOiJ9.PLANTED.c2ln",
         "peer PLANTEDyZ1xW2vU3tS4rQ5pO6nM7lK8jI9hG0fE+dC/A=",
     ],
@@ -79,6 +80,18 @@ def test_secrets_go_from_their_fields_and_from_logs_that_were_read_earlier(tmp_p
     assert yaml.safe_load(files["cluster.yaml"])["peers"] == [{"asn": 65000, "password": "(redacted)"}, {"password": "(redacted)"}]
     assert all(text in files["pods.yaml"] for text in ("shop:1", "DB_PASS", "no route"))
     assert files["gaps.txt"].startswith("broken.yaml")
+
+
+def test_commands_urls_and_the_output_of_probes_do_not_return_in_errors(tmp_path):
+    report = Report()
+    report.add("containerd.log", 'exec: "mysql -pPLANTED": not found; server called https://hooks.test/PLANTED')
+    container = {"command": ["mysql -pPLANTED", "server"], "env": [{"name": "HOOK", "value": "https://hooks.test/PLANTED"}]}
+    report.add("pods.yaml", [container])
+    messages = ["Liveness probe failed: first\nPLANTED-1", "PreStopHook failed: PLANTED-2", "Readiness probe failed: dial tcp: refused"]
+    report.add("events.yaml", [{"message": message} for message in messages])
+    files = written(report, tmp_path)
+    assert files["containerd.log"] == 'exec: "(redacted)": not found; server called (redacted)'
+    assert messages[-1] in files["events.yaml"]
 
 
 def test_a_log_is_cut_at_a_line_and_links_are_not_followed(tmp_path, monkeypatch):

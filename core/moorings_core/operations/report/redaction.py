@@ -14,6 +14,8 @@ FREE_FORM = frozenset(("command", "args", "httpHeaders", "volumeAttributes", "mo
 SECRET_FIELD = re.compile(rf"(?:{CREDENTIAL})$", re.IGNORECASE)
 SECRET_VARIABLE = re.compile(r"pass|pwd|secret|token|key|credential|auth", re.IGNORECASE)
 OWN_ANNOTATION = re.compile(r"([a-z.]+\.)?moorings\.dev/")
+PROBE_OUTPUT = re.compile(r'(?:probe failed|probe warning|Hook failed): (?!HTTP probe failed|Get "|dial tcp)(.+)', re.DOTALL)
+"""What a container has printed or answered, but not the kubelet's own account of a connection"""
 PUBLIC_KEYS = frozenset(("namespace", "ca.crt", "tls.crt", "user", "username", "userID"))
 """Keys of Secrets whose values, such as "default", would be cut out of every log"""
 
@@ -46,6 +48,10 @@ def scrubbed(tree: object, scrubber: Scrubber) -> object:
 
 
 def _field(name: str, value: object, scrubber: Scrubber) -> object:
+    if name in ("command", "args") and isinstance(value, list):
+        for word in map(str, value):
+            if " " in word or "://" in word:  # the runtime's errors quote it; a single word such as "server" is in every log
+                scrubber.learn(word)
     if name in FREE_FORM:
         return REDACTED
     if SECRET_FIELD.search(name) and not isinstance(value, dict | bool):
@@ -57,13 +63,16 @@ def _field(name: str, value: object, scrubber: Scrubber) -> object:
         return {key: text if OWN_ANNOTATION.match(str(key)) else REDACTED for key, text in value.items()}
     if name == "terminated" and isinstance(value, dict) and "message" in value:  # the container's own output
         return value | {"message": REDACTED}
+    if name == "message" and isinstance(value, str) and (output := PROBE_OUTPUT.search(value)):
+        scrubber.learn(output[1])
+        return value[: output.start(1)] + REDACTED
     return redacted(value, scrubber)
 
 
 def _variable(entry: object, scrubber: Scrubber) -> object:
     match entry:
         case {"name": str(name), "value": value}:
-            if SECRET_VARIABLE.search(name):
+            if SECRET_VARIABLE.search(name) or "://" in str(value):
                 scrubber.learn(str(value))
             return {"name": name, "value": REDACTED}
         case {"name": name, "valueFrom": source}:

@@ -25,6 +25,7 @@ PATTERNS = (
     re.compile(rf"-(?:{CREDENTIAL}) {VALUE}"),  # a flag
     re.compile(r"(?:Bearer|Basic) (\S{8,})"),
     re.compile(r"://([^\s/]{1,1024})@"),
+    re.compile(r"""\?[-\w.]{1,64}=([^\s"']+)"""),  # the query of a URL
     re.compile(r"-----BEGIN [A-Z ]{0,20}PRIVATE KEY-----([\w\s+/=\\]+)"),
     re.compile(r"(?<![-\w])(eyJ[-\w]+\.[-\w]+\.[-\w]*)"),  # a JSON Web Token
     re.compile(r"(?<![\w.])([a-z0-9]{6}\.[a-z0-9]{16})\b"),  # a join token
