@@ -92,7 +92,7 @@ def grant(
     granted = cluster.run(lambda client: grants.grant(client, holder, rights, seconds, file.write))
     if file.server.startswith(LOOPBACK):
         click.echo(f"warning: {file.server} works only on this machine: for another one, pass --server", err=True)
-    click.echo(f"Valid until {granted.expires}, or until `moorings access revoke {holder}`.", err=True)
+    click.echo(f"{holder} has {rights} until {granted.expires}, or until `moorings access revoke {holder}`.", err=True)
     click.echo(str(path))
 
 
@@ -108,7 +108,7 @@ def list_(cluster: ChosenCluster, output: str) -> None:
     for granted in cluster.run(grants.list_grants):
         rights = granted.rights
         state = granted.state(now)
-        rows.append((granted.holder, rights.role, ",".join(rights.namespaces), granted.expires or "-", state))
+        rows.append((granted.holder, rights.role, ",".join(rights.namespaces) or "-", granted.expires or "-", state))
         entries.append({"user": granted.holder, "identity": granted.user, **asdict(rights), "expires": granted.expires, "state": state})
     if output == "json":
         click.echo(json.dumps({"grants": entries}, indent=2))

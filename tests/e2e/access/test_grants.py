@@ -90,6 +90,16 @@ def test_a_second_grant_replaces_the_first(server, access):
     assert [item["kind"] for item in objects_of(server, "auditor")] == ["ServiceAccount", "RoleBinding"]
 
 
+def test_a_renewal_names_both_rights_and_the_list_follows_the_bindings(server, access):
+    server.kubectl("label", "namespace", "staging", "pod-security.kubernetes.io/enforce=privileged")
+    assert "staging allows privileged pods" in access("grant writer --role edit -n staging").stderr
+    output = access("grant writer -n shop -n staging").stderr
+    assert "access of writer: edit in staging" in output
+    assert "writer has view in shop, staging" in output
+    server.kubectl("delete", "rolebinding", "-n", "staging", "-l", f"{LABEL}=writer")
+    assert ["writer", "view", "shop"] in [line.split()[:3] for line in access("list").stdout.splitlines()]
+
+
 def cut_off(monkeypatch, requests):
     counter = itertools.count()
     send = HttpClient._call
@@ -145,6 +155,8 @@ def test_rights_of_all_service_accounts_count(server, access):
         (f"--role edit -n {NAMESPACE}", "extend the access"),
         ("--role edit -n shop -n kube-system", "extend the access"),
         ("--role edit -n operators", "operators/robot"),
+        ("--role cluster-admin -n shop", "Pod Security"),
+        ("-n shop --out absent/file", "not a directory"),
         ("--role absent -n shop", "no ClusterRole absent"),
         ("-n absent", "no namespace absent"),
         ("-n '*'", "lower-case letters"),

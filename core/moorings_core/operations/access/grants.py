@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from dataclasses import replace
 
 from moorings_core.client.paging import all_of
 from moorings_core.client.resources import CLUSTER_ROLE_BINDINGS, NAMESPACES, ROLE_BINDINGS, SERVICE_ACCOUNTS
@@ -13,7 +14,9 @@ from moorings_core.ports.objects import Object, Resource, key_of, labels_of, nam
 from moorings_core.terminal.progress import say
 
 from . import guards, objects
-from .objects import EXPIRES, LABEL, NAMESPACE, Grant, Rights
+from .objects import ALL_NAMESPACES, BINDING_PREFIX, EXPIRES, LABEL, NAMESPACE, Grant, Rights
+
+BINDINGS = (ROLE_BINDINGS, CLUSTER_ROLE_BINDINGS)
 
 
 class NoGrant(MooringsError):
@@ -27,6 +30,7 @@ async def grant(client: Client, holder: str, rights: Rights, seconds: int, save_
     await guards.require_limited(client, holder, rights)
     await _ensure_namespace(client)
     earlier = await _deletions(client, holder)
+    previous = [Grant.of(account).rights for account in await _accounts(client, f"{LABEL}={holder}")]
     account = name_of(await client.create(SERVICE_ACCOUNTS, objects.account_for(holder, rights)))
     for namespace in rights.namespaces:
         await client.create(*objects.binding_for(holder, account, rights.role, namespace))
@@ -34,14 +38,22 @@ async def grant(client: Client, holder: str, rights: Rights, seconds: int, save_
     save_token(token)
     finished = await client.patch(SERVICE_ACCOUNTS, account, NAMESPACE, {"metadata": {"annotations": {EXPIRES: expires}}})
     if earlier:
-        say(f"revoking the earlier access of {holder}")
+        for old in previous:
+            say(f"revoking the earlier access of {holder}: {old}")
         await _delete(client, earlier)
     return Grant.of(finished)
 
 
 async def list_grants(client: Client) -> list[Grant]:
-    """Return all grants, including expired ones. Raises ApiError."""
-    return [Grant.of(account) for account in await _accounts(client, LABEL)]
+    """Return all grants, including expired ones, with the namespaces in which they still have a binding. Raises ApiError."""
+    bindings = [binding for resource in BINDINGS for binding in await all_of(client, resource, labels=LABEL)]
+    bound = {(name_of(binding), key_of(binding).namespace or ALL_NAMESPACES) for binding in bindings}
+    grants = []
+    for account in await _accounts(client, LABEL):
+        recorded = Grant.of(account)
+        namespaces = tuple(name for name in recorded.rights.namespaces if (BINDING_PREFIX + name_of(account), name) in bound)
+        grants.append(replace(recorded, rights=Rights(recorded.rights.role, namespaces)))
+    return grants
 
 
 async def revoke(client: Client, holder: str, *, dry_run: bool = False) -> None:
@@ -82,7 +94,7 @@ async def _deletions(client: Client, holder: str) -> list[Delete]:
     """Accounts come first, because their tokens end with them."""
     selector = f"{LABEL}={holder}"
     deletions = [_deletion(SERVICE_ACCOUNTS, account) for account in await _accounts(client, selector)]
-    for resource in (ROLE_BINDINGS, CLUSTER_ROLE_BINDINGS):
+    for resource in BINDINGS:
         for binding in await all_of(client, resource, labels=selector):
             if objects.is_own_binding(binding):
                 deletions.append(_deletion(resource, binding))

@@ -10,7 +10,8 @@ from moorings_core.client.resources import CLUSTER_ROLES, NAMESPACES, SERVICE_AC
 from moorings_core.operations.errors import BadArgument
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import name_of
+from moorings_core.ports.objects import Object, labels_of, name_of
+from moorings_core.terminal.progress import say
 
 from .objects import ALL_NAMESPACES, NAMESPACE, Rights
 
@@ -20,17 +21,23 @@ CREDENTIAL_SOURCES = (("secrets", ""), ("nodes", "proxy"), ("pods", "exec"), ("p
 """Resources and subresources whose reader can get the credentials of others"""
 TOKEN_SOURCES = (("serviceaccounts", "token"), ("secrets", ""), ("pods", ""))
 """Those whose creator can get a token for any account of the namespace"""
+POD_SECURITY = "pod-security.kubernetes.io/enforce"
 ADVICE = "choose other namespaces, or a role such as view, which changes nothing and reads no Secrets"
 
 
 async def require_limited(client: Client, holder: str, rights: Rights) -> None:
     """Raise BadArgument unless the role and the namespaces exist, and lead to no further token. Raises ApiError."""
-    is_viewer = all(map(_only_views, await _rules_of(client, rights.role)))
+    rules = await _rules_of(client, rights.role)
+    if any(map(_changes_namespaces, rules)):
+        raise BadArgument(f"the role {rights.role} could switch off a namespace's Pod Security, and so reach the nodes: use admin instead")
+    is_viewer = all(map(_only_views, rules))
     for namespace in rights.namespaces:
         if not is_viewer:
             await _require_unprivileged(client, rights.role, namespace)
         if namespace != ALL_NAMESPACES:
-            await _require_namespace(client, namespace)
+            labels = labels_of(await _read_namespace(client, namespace))
+            if not is_viewer and labels.get(POD_SECURITY) == "privileged":
+                say(f"warning: {namespace} allows privileged pods, through which {holder} can take over the nodes")
     if await _can_get_tokens(client, NAMESPACE, holder):
         raise BadArgument(
             f"every service account in {NAMESPACE} can get tokens there, so the access would not expire: "
@@ -52,9 +59,13 @@ def _only_views(rule: PolicyRule) -> bool:
     return rule.verbs <= READS and not any(rule.concerns("", plural, subresource) for plural, subresource in CREDENTIAL_SOURCES)
 
 
-async def _require_namespace(client: Client, name: str) -> None:
+def _changes_namespaces(rule: PolicyRule) -> bool:
+    return not rule.verbs.isdisjoint(("update", "patch", policy_rules.ALL)) and rule.concerns("", "namespaces", "")
+
+
+async def _read_namespace(client: Client, name: str) -> Object:
     try:
-        await client.get(NAMESPACES, name)
+        return await client.get(NAMESPACES, name)
     except NotFound:
         raise BadArgument(f"there is no namespace {name}: create it with `kubectl create namespace {name}`") from None
 

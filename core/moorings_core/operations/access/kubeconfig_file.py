@@ -27,6 +27,8 @@ class KubeconfigFile:
 
     def require_replaceable(self) -> None:
         """Raise BadArgument if the path has anything but an earlier kubeconfig for this holder and server. Raises OSError."""
+        if not self.path.parent.is_dir():
+            raise BadArgument(f"{self.path.parent} is not a directory: choose another file with --out")
         if os.path.lexists(self.path) and not self._has_heading():
             raise BadArgument(f"{self.path} exists, and is not an earlier kubeconfig of {self._context}: choose another file with --out")
 

@@ -29,6 +29,10 @@ class Rights:
     role: str
     namespaces: tuple[str, ...]
 
+    def __str__(self) -> str:
+        scope = "all namespaces" if ALL_NAMESPACES in self.namespaces else ", ".join(self.namespaces)
+        return f"{self.role} in {scope}"
+
 
 @dataclass(frozen=True, slots=True)
 class Grant:
