@@ -73,12 +73,12 @@ def test_secrets_go_from_their_fields_and_from_logs_that_were_read_earlier(tmp_p
         "livenessProbe": {"httpGet": {"httpHeaders": [{"name": "Cookie", "value": "PLANTED-header"}]}},
         "state": {"terminated": {"message": "PLANTED-output"}},
     }
-    annotations = {"copy": "PLANTED-annotation", "moorings.dev/network-error": "no route"}
+    annotations = {"copy": "PLANTED-annotation", "moorings.dev/network-error": "no route", "pv.kubernetes.io/a": "kept"}
     report.add("pods.yaml", [{"metadata": {"annotations": annotations}, "containers": [container]}])
     files = written(report, tmp_path)
     assert files["agent.log"] == "saw (redacted), (redacted), (redacted) and (redacted) in default"
     assert yaml.safe_load(files["cluster.yaml"])["peers"] == [{"asn": 65000, "password": "(redacted)"}, {"password": "(redacted)"}]
-    assert all(text in files["pods.yaml"] for text in ("shop:1", "DB_PASS", "no route"))
+    assert all(text in files["pods.yaml"] for text in ("shop:1", "DB_PASS", "no route", "kept"))
     assert files["gaps.txt"].startswith("broken.yaml")
 
 

@@ -47,6 +47,11 @@ def directories_of(cluster: str) -> list[Path]:
     return sorted(_root().glob(f"{cluster}-{'[0-9a-f]' * 8}"))
 
 
+def saved_kubeconfigs(cluster: str) -> list[Path]:
+    """Return those of all clusters with a name."""
+    return [path for directory in directories_of(cluster) for path in directory.glob("kubeconfig")]
+
+
 def public_key(identity: Path) -> str:
     """Return the line of authorized_keys for a private key, without its comment. Raises Refused."""
     beside = identity if identity.suffix == ".pub" else identity.with_name(f"{identity.name}.pub")

@@ -15,6 +15,7 @@ from moorings_core.operations.admin_client import connected, require_kubeconfig
 from moorings_core.operations.clusters.cluster_text import ClusterFile
 from moorings_core.operations.clusters.errors import listing
 from moorings_core.operations.clusters.hosts import Host, Target, servers_of
+from moorings_core.operations.clusters.local_files import saved_kubeconfigs
 from moorings_core.operations.clusters.session import Options, Session, open_session
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.provisioning import MachineState
@@ -55,13 +56,20 @@ async def of_machines(file: ClusterFile) -> Report:
     """Read all hosts over SSH, and the API of the first server that answers."""
     report = Report()
     report.add_cluster_file("cluster.yaml", file.text)
+    kubeconfigs = saved_kubeconfigs(file.config.name)
+    has_api = False
     with report.attempt("the machines"):
         # A dry run takes no lock, so this works beside a command that hangs.
         async with open_session(file, Options(SSH_SECONDS, dry_run=True)) as session:
+            if session.uid:
+                kubeconfigs = [session.files.kubeconfig]
             survey = await session.survey(_targets(report, session))
             report.gaps += [f"host {target.title}: {reason}" for target, reason in survey.unreachable]
             await asyncio.gather(*(from_hosts.collect(report, host.name, host.connection.read) for host in survey.hosts))
-            await _add_first_api(report, session, servers_of(survey.hosts))
+            has_api = await _add_first_api(report, session, servers_of(survey.hosts))
+    if not has_api and len(kubeconfigs) == 1:  # with several, the name does not say which cluster is meant
+        with report.attempt("the API, with the saved kubeconfig"):
+            await connected(kubeconfigs[0], partial(from_api.collect, report))
     return _finished(report)
 
 
@@ -77,12 +85,13 @@ def _targets(report: Report, session: Session) -> list[Target]:
     return targets
 
 
-async def _add_first_api(report: Report, session: Session, servers: list[Host]) -> None:
+async def _add_first_api(report: Report, session: Session, servers: list[Host]) -> bool:
     for server in servers:
         with report.attempt(f"the API on {server.name}"):
             _, client = await session.open_api(server, from_api.FIRST_ANSWER_SECONDS)
             await from_api.collect(report, client)
-            return
+            return True
+    return False
 
 
 def _add_cluster_file(report: Report, path: Path) -> None:

@@ -13,7 +13,7 @@ from .scrubber import CREDENTIAL, REDACTED, Scrubber
 FREE_FORM = frozenset(("command", "args", "httpHeaders", "volumeAttributes", "mountOptions", "options"))
 SECRET_FIELD = re.compile(rf"(?:{CREDENTIAL})$", re.IGNORECASE)
 SECRET_VARIABLE = re.compile(r"pass|pwd|secret|token|key|credential|auth", re.IGNORECASE)
-OWN_ANNOTATION = re.compile(r"([a-z.]+\.)?moorings\.dev/")
+KEPT_ANNOTATION = re.compile(r"([a-z.]+\.)?moorings\.dev/|(pv|volumes?|csi\.volume|volume\.beta|storageclass|alpha)\.kubernetes\.io/")
 PROBE_OUTPUT = re.compile(r'(?:probe failed|probe warning|Hook failed): (?!HTTP probe failed|Get "|dial tcp)(.+)', re.DOTALL)
 """What a container has printed or answered, but not the kubelet's own account of a connection"""
 PUBLIC_KEYS = frozenset(("namespace", "ca.crt", "tls.crt", "user", "username", "userID"))
@@ -60,7 +60,7 @@ def _field(name: str, value: object, scrubber: Scrubber) -> object:
     if name == "env":
         return [_variable(entry, scrubber) for entry in value] if isinstance(value, list) else REDACTED
     if name == "annotations" and isinstance(value, dict):  # kubectl and other tools keep a copy of the whole object there
-        return {key: text if OWN_ANNOTATION.match(str(key)) else REDACTED for key, text in value.items()}
+        return {key: text if KEPT_ANNOTATION.match(str(key)) else REDACTED for key, text in value.items()}
     if name == "terminated" and isinstance(value, dict) and "message" in value:  # the container's own output
         return value | {"message": REDACTED}
     if name == "message" and isinstance(value, str) and (output := PROBE_OUTPUT.search(value)):
