@@ -22,7 +22,7 @@ def volume_backups(snapshot: Snapshot, now: datetime) -> list[Finding]:
     """Return the findings about backups."""
     schedules, backups = snapshot.schedules, snapshot.backups
     problems = [
-        *_failures(backups, set(map(key_of, snapshot.repositories))),
+        *_failures(backups, set(map(key_of, snapshot.repositories)), set(map(key_of, snapshot.claims))),
         *_overdue(schedules, backups, now),
         *_damaged(snapshot.repositories),
         *(_waiting(claim) for claim in snapshot.claims if awaits_data(claim)),
@@ -66,7 +66,7 @@ def _finished(backups: Sequence[Object]) -> list[Object]:
     )
 
 
-def _failures(backups: Sequence[Object], repositories: Collection[Key]) -> Iterator[Finding]:
+def _failures(backups: Sequence[Object], repositories: Collection[Key], claims: Collection[Key]) -> Iterator[Finding]:
     """Yield the claims whose last backup to a repository has failed, or could not apply its retention.
 
     If that repository is no longer connected, a later backup to any other one takes its place.
@@ -87,7 +87,8 @@ def _failures(backups: Sequence[Object], repositories: Collection[Key]) -> Itera
             continue
         if status["phase"] == FAILED:
             text = f"the backup of {namespace}/{claim} failed at {status['completionTime']}: {status.get('reason')}: {status['message']}"
-            yield Finding.failed(AREA, text, f"remove the cause, then {again}; or dismiss it: {dismissal}")
+            remedy = f"remove the cause, then {again}; or" if Key(namespace, claim) in claims else "the claim does not exist, so"
+            yield Finding.failed(AREA, text, f"{remedy} dismiss it: {dismissal}")
         elif warning := (status.get("mover") or {}).get("warning"):
             yield Finding.failed(
                 AREA, f"the backup of {namespace}/{claim} was taken, but {warning}", "the schedule's next backup tries again"

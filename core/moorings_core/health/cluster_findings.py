@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
 from datetime import UTC, datetime
 
 from moorings_core import release
@@ -16,7 +18,7 @@ from moorings_core.ports.cloud import PENDING_REASON, ready_condition
 from moorings_core.ports.cluster import BackupsConfig
 from moorings_core.ports.findings import Finding
 from moorings_core.ports.node import FOLLOWS_SWAPS
-from moorings_core.ports.objects import Object, condition_of, key_of
+from moorings_core.ports.objects import Object, condition_of, key_of, name_of
 
 AGENT_LOG, SERVER_LOG = "journalctl -u moorings-agent, on {}", "journalctl -u moorings-server, on {}"
 NAMED = 5
@@ -78,10 +80,12 @@ def nodes(found: Sequence[Object]) -> Iterator[Finding]:
             yield Finding.failed("nodes", f"{name} is not Ready: {state.get('Ready', {}).get('message', 'no status')}", advice)
         for kind in (kind for kind in PRESSURES if state.get(kind, {}).get("status") == "True"):
             yield Finding.failed("nodes", f"{name} has {kind}", f"kubectl describe node {name}")
+        problems = node_problems(node)
+        reported = {problem.partition(":")[0] for problem in problems}
         for component, key in ERRORS.items():
-            if error := annotations.get(key):
+            if component not in reported and (error := annotations.get(key)):
                 yield _of_component("nodes", component, f"{name}: {error}", AGENT_LOG.format(name))
-        for problem in node_problems(node):
+        for problem in problems:
             component = problem.partition(":")[0]
             yield _of_component("nodes", component, f"{name}: {problem}", AGENT_LOG.format(name))
         if node["spec"].get("unschedulable"):
@@ -117,6 +121,29 @@ def cluster_file(text: str) -> Iterator[Finding]:
     """Yield the values in the stored cluster file that do not mean what they say."""
     for error in value_checks.stored_errors(text, cluster_map.FILE):
         yield Finding.failed("cluster file", f"{error.path}: {error.expected}", "correct it in your file, then: moorings apply -f FILE")
+
+
+def unreadable_cluster_file(error: Exception) -> Finding:
+    """Return the finding for a stored file that someone has edited by hand."""
+    advice = f"correct it: kubectl -n {cluster_map.NAMESPACE} edit configmap {cluster_map.NAME}"
+    return Finding.failed("cluster file", f"the stored file can't be read: {error}", advice)
+
+
+def api_services(services: Sequence[Object]) -> Iterator[Finding]:
+    """Yield the aggregated APIs that don't answer, such as that of a metrics-server which is gone."""
+    for service in services:
+        available = condition_of(service, "Available")
+        if available and available["status"] == "False":
+            name = name_of(service)
+            text = f"the APIService {name} is unavailable: {available.get('message')}"
+            yield Finding.failed("servers", text, f"repair its pods, or: kubectl delete apiservice {name}", topic=Topic.COMPONENTS)
+
+
+def in_lab(finding: Finding) -> Finding:
+    """Return a finding whose advice fits a lab, which has no journal."""
+    advice = re.sub(AGENT_LOG.format("([^ ;]+)"), r"moorings logs \1", finding.advice)
+    advice = re.sub(SERVER_LOG.format("[^ ;]+"), "moorings logs server", advice)
+    return replace(finding, advice=advice)
 
 
 def cloud(backend: str, config_map: Object, server: str) -> Iterator[Finding]:

@@ -48,7 +48,7 @@ class HealthExporter(Collector):
         try:
             async with asyncio.timeout(SURVEY_SECONDS):
                 findings = await survey(self._client, self._facts())
-            topics = (Topic(finding.topic or finding.area) for finding in findings if finding.is_error)
+            topics = (Topic(finding.topic) for finding in findings if finding.is_error)
             self._counts = await asyncio.to_thread(problem_counts, topics)
         except Exception as error:  # whatever the cause, the old counts must not pass for current ones
             self._counts = None

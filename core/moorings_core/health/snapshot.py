@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import chain
 
@@ -17,6 +17,7 @@ from moorings_core.ports.objects import Object, Resource
 from moorings_core.time_slice import TimeSlice
 
 from .cluster_findings import version_of
+from .driver_findings import Waiting, waiting_objects
 
 SLICE_SECONDS = 0.001
 """Short, because reading the next page adds to it"""
@@ -32,10 +33,15 @@ class Snapshot:
     nodes: Sequence[Object]
     certificate_events: Sequence[Object]
     services: Sequence[Object]
+    api_services: Sequence[Object]
     swaps: Sequence[Object]
     moves: Sequence[Object]
     volumes: Sequence[Object]
     claims: Sequence[Object]
+    attachments: Sequence[Object]
+    waiting: Mapping[str, Waiting]
+    warnings: Sequence[Object]
+    """Events, which are read only while something is waiting"""
     backups: Sequence[Object]
     schedules: Sequence[Object]
     repositories: Sequence[Object]
@@ -45,15 +51,22 @@ class Snapshot:
         """List them. Raises ApiError."""
         server_leases = await _list(client, resources.LEASES, "kube-system", labels=resources.API_SERVER_LEASES)
         nodes = await _list(client, resources.NODES)
+        volumes = await _list(client, resources.PERSISTENT_VOLUMES)
+        claims = await _list(client, resources.PERSISTENT_VOLUME_CLAIMS)
+        waiting = await asyncio.to_thread(waiting_objects, claims, volumes)
         return cls(
             server_leases=server_leases,
             nodes=nodes,
             certificate_events=await _certificate_events(client, server_leases, nodes),
             services=await _list(client, resources.SERVICES),
+            api_services=await _list(client, resources.API_SERVICES),
             swaps=await _list(client, resources.BACKEND_SWAPS),
             moves=await _list(client, resources.VOLUME_MOVES),
-            volumes=await _list(client, resources.PERSISTENT_VOLUMES),
-            claims=await _list(client, resources.PERSISTENT_VOLUME_CLAIMS),
+            volumes=volumes,
+            claims=claims,
+            attachments=await _list(client, resources.VOLUME_ATTACHMENTS),
+            waiting=waiting,
+            warnings=(await client.list(resources.EVENTS, fields="type=Warning")).items if waiting else (),
             backups=await _list(client, resources.VOLUME_BACKUPS),
             schedules=await _list(client, resources.BACKUP_SCHEDULES),
             repositories=await _list(client, resources.BACKUP_REPOSITORIES),

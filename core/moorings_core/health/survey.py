@@ -12,6 +12,7 @@ from functools import lru_cache
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config import cluster_map
 from moorings_core.config.cluster_file import with_lab
+from moorings_core.config.errors import ConfigError
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.findings import Finding
@@ -23,8 +24,9 @@ from moorings_core.swaps.store.steps import IN_USE
 
 from . import cluster_findings as findings
 from .backup_findings import volume_backups
+from .driver_findings import failing_calls
 from .snapshot import Snapshot
-from .swap_findings import failed_swaps
+from .swap_findings import failed_swaps, rolled_back_swaps
 from .volume_findings import stranded_volumes, volume_moves
 
 
@@ -42,7 +44,7 @@ class ServerFacts:
 
 
 async def survey(client: Client, server: ServerFacts) -> list[Finding]:
-    """Read a cluster and judge it. A lab is disposable, so it needs no backups. Raises ApiError, ConfigError."""
+    """Read a cluster and judge it. A lab is disposable, so it needs no backups. Raises ApiError."""
     now = datetime.now(UTC)
     config_map = await client.get(CONFIG_MAPS, cluster_map.NAME, cluster_map.NAMESPACE)
     snapshot = await Snapshot.read(client)
@@ -54,13 +56,16 @@ def _judge(config_map: Object, snapshot: Snapshot, server: ServerFacts, now: dat
     config, file_findings, is_lab = _parse(config_map["data"][cluster_map.FILE])
     store = json.loads(annotation_of(config_map, IN_USE) or "{}")
     real = parse_labels(REAL_NODES)
-    return [
+    found = [
         *findings.servers(snapshot.server_leases, now),
+        *findings.api_services(snapshot.api_services),
         *findings.store(store.get("backend", config.server.store.backend), server.readiness, server.address),
         *findings.nodes([node for node in snapshot.nodes if real.matches(labels_of(node))]),
         *findings.certificates(server.certificate_ends, snapshot.certificate_events, server.address, now),
         *failed_swaps(snapshot),
+        *rolled_back_swaps(snapshot),
         *volume_moves(snapshot),
+        *failing_calls(snapshot.waiting, snapshot.warnings, snapshot.attachments),
         *stranded_volumes(snapshot),
         *volume_backups(snapshot, now),
         *file_findings,
@@ -69,10 +74,15 @@ def _judge(config_map: Object, snapshot: Snapshot, server: ServerFacts, now: dat
         *findings.load_balancers(config.cloud.backend, snapshot.services),
         *findings.backups(config.server.backups, server.newest_backup, server.address, now, required=not is_lab),
     ]
+    return list(map(findings.in_lab, found)) if is_lab else found
 
 
 @lru_cache(maxsize=1)
 def _parse(cluster_file: str) -> tuple[ClusterConfig, tuple[Finding, ...], bool]:
     """Cached, because a server surveys every few seconds, and the file seldom changes."""
+    try:
+        config = config_of(cluster_file)
+    except ConfigError as error:
+        return ClusterConfig(), (findings.unreadable_cluster_file(error),), False
     is_lab = with_lab(cluster_file) == cluster_file
-    return config_of(cluster_file), tuple(findings.cluster_file(cluster_file)), is_lab
+    return config, tuple(findings.cluster_file(cluster_file)), is_lab

@@ -40,12 +40,12 @@ class Finding:
     """The features that don't work because of it"""
     failures: tuple[Failure, ...] = ()
     topic: str = ""
-    """The label that metrics count it under, if that is not its area"""
+    """The label that metrics count a failure under"""
 
     @classmethod
     def failed(cls, area: str, text: str, advice: str = "", *, topic: str = "") -> Finding:
-        """Return a finding that needs attention."""
-        return cls(area, text, verdict=Verdict.FAILED, advice=advice, topic=topic)
+        """Return a finding that needs attention. Its topic is its area by default."""
+        return cls(area, text, verdict=Verdict.FAILED, advice=advice, topic=topic or area)
 
     @classmethod
     def skipped(cls, area: str, reason: str) -> Finding:

@@ -3,6 +3,7 @@
 import re
 import time
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 import yaml
@@ -10,11 +11,15 @@ import yaml
 from moorings_core import release
 from moorings_core.api.apiextensions import volume_move_crd
 from moorings_core.client.problem_reports import write_node_condition
-from moorings_core.client.resources import CONFIG_MAPS, EVENTS, NODES, VOLUME_MOVES
+from moorings_core.client.resources import API_SERVICES, CONFIG_MAPS, EVENTS, NODES, PERSISTENT_VOLUME_CLAIMS, VOLUME_MOVES
 from moorings_core.component_helpers.volume_moves import SWAP
+from moorings_core.health.driver_findings import PROVISIONER
 from moorings_core.health.exporter import HealthExporter
 from moorings_core.health.survey import ServerFacts, survey
+from moorings_core.health.swap_findings import rolled_back_swaps
+from moorings_core.kubelet.csi.client import CsiError
 from moorings_core.monitoring.health_topics import Topic
+from moorings_core.ports.objects import uid_of
 from moorings_testing import node
 
 ROOT = Path(__file__).parents[3]
@@ -51,6 +56,51 @@ async def test_only_a_lab_needs_no_backups(api, exporter, file, count):
     unscheduled = HealthExporter(api.client, lambda: ServerFacts("192.0.2.1", "[+]ping ok", {}, None))
     await unscheduled.refresh()
     assert samples(unscheduled)["no backups"] == count
+
+
+async def test_an_unreadable_stored_file_hides_no_other_problem_and_an_error_counts_once(api, exporter):
+    await api.client.patch(CONFIG_MAPS, "moorings", "kube-system", {"data": {"cluster.yaml": "network: ["}})
+    await api.client.patch(NODES, "n1", "", {"metadata": {"annotations": {"moorings.dev/network-error": "no route"}}})
+    await write_node_condition(api.client, "n1", {"network": "no route"})
+    await exporter.refresh()
+    assert {topic: count for topic, count in samples(exporter).items() if count} == {"known": 1, "cluster file": 1, "components": 1}
+
+
+async def test_a_lab_is_not_sent_to_the_journal(api, exporter):
+    await api.client.patch(CONFIG_MAPS, "moorings", "kube-system", {"data": {"cluster.yaml": "lab: {}"}})
+    await write_node_condition(api.client, "n1", {"bgp": "down"})
+    assert [finding.advice for finding in await survey(api.client, facts()) if finding.is_error] == ["moorings logs n1"]
+
+
+async def test_an_unavailable_api_service_is_a_problem(api, exporter):
+    spec = {"group": "metrics.k8s.io", "version": "v1beta1", "groupPriorityMinimum": 1, "versionPriority": 1}
+    service = {"service": {"namespace": "default", "name": "gone"}}
+    await api.client.create(API_SERVICES, {"metadata": {"name": "v1beta1.metrics.k8s.io"}, "spec": spec | service})
+    status = {"conditions": [{"type": "Available", "status": "False", "message": "no Service"}]}
+    await api.client.patch(API_SERVICES, "v1beta1.metrics.k8s.io", "", {"status": status}, subresource="status")
+    await exporter.refresh()
+    assert samples(exporter)["components"] == 1
+
+
+@pytest.mark.parametrize(("phases", "count"), [(["Completed", "RolledBack", "Refused"], 1), (["RolledBack", "Completed"], 0)])
+def test_a_rollback_is_mentioned_until_the_next_swap(phases, count):
+    statuses = [{"phase": phase, "position": position} for position, phase in enumerate(phases)]
+    swaps = [{"metadata": {"name": "a"}, "spec": {"port": "network"}, "status": status} for status in statuses]
+    assert [finding.verdict for finding in rolled_back_swaps(SimpleNamespace(swaps=swaps))] == ["ok"] * count
+
+
+@pytest.mark.parametrize(("code", "count"), [("RESOURCE_EXHAUSTED", 1), ("INVALID_ARGUMENT", 0)])
+async def test_a_drivers_failure_counts_while_its_claim_waits_unless_the_claim_is_wrong(api, exporter, code, count):
+    metadata = {"name": "data", "namespace": "default", "annotations": {PROVISIONER: "disks"}}
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    claim = await api.client.create(PERSISTENT_VOLUME_CLAIMS, {"metadata": metadata, "spec": spec})
+    event = {"type": "Warning", "reason": "ProvisioningFailed", "message": f"failed: {CsiError('CreateVolume', code, 'no')}"}
+    await api.client.create(EVENTS, {"metadata": metadata, "involvedObject": {"namespace": "default", "uid": uid_of(claim)}, **event})
+    await exporter.refresh()
+    assert samples(exporter)["storage"] == count
+    await api.client.patch(PERSISTENT_VOLUME_CLAIMS, "data", "default", {"spec": {"volumeName": "disk"}})
+    await exporter.refresh()
+    assert samples(exporter)["storage"] == 0
 
 
 async def test_health_is_unknown_before_the_first_survey_and_after_a_failed_one(api, exporter):

@@ -35,7 +35,7 @@ HOP = {"hop": "a -> b", "observed": "silence", "cause": "a firewall"}
             cluster,
             [Finding("store", "sqlite"), Finding.failed("nodes", "a is {cordoned}", "uncordon it")],
             STATUS,
-            {"area": "nodes", "text": "a is {cordoned}", "advice": "uncordon it"},
+            {"area": "nodes", "text": "a is {cordoned}", "advice": "uncordon it", "topic": "nodes"},
         ),
         (
             cis,

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import ssl
+from contextlib import suppress
 from urllib.parse import urlsplit
 
 from prometheus_client.parser import text_string_to_metric_families
 
 from moorings_core.client.http import HttpClient
+from moorings_core.config.errors import ConfigError
 from moorings_core.health.cluster_findings import SERVER_LOG
 from moorings_core.health.survey import ServerFacts, survey
 from moorings_core.operations.admin_client import cluster_config
@@ -17,7 +20,7 @@ from moorings_core.terminal.finding_output import Layout
 CERTIFICATES, BACKUP = "moorings_certificate_expiration_timestamp_seconds", "moorings_backup_last_success_timestamp_seconds"
 LAYOUT = Layout(
     columns=("{verdict} {area:12}", "{text}"),
-    keys={"area": "area", "text": "text", "advice": "advice"},
+    keys={"area": "area", "text": "text", "advice": "advice", "topic": "topic"},
     words={Verdict.OK: " ", Verdict.FAILED: "!"},
 )
 
@@ -30,9 +33,13 @@ async def cluster_status(client: HttpClient) -> list[Finding]:
     """Return the state of a cluster."""
     server = urlsplit(client.credentials.server).hostname or ""
     try:
-        await cluster_config(client)  # its error says best what is wrong with the credentials or the cluster
+        with suppress(ConfigError):  # the survey reports that
+            await cluster_config(client)  # its error says best what is wrong with the credentials or the cluster
         return await survey(client, await _server_facts(client, server))
     except (ServiceUnavailable, ServerTimeout) as error:
+        if isinstance(error.__cause__, ssl.SSLCertVerificationError):
+            advice = "if the CA was replaced, or the cluster was created again, use its new kubeconfig"
+            return [Finding.failed("servers", f"the kubeconfig does not trust {client.credentials.server}: {error}", advice)]
         return [Finding.failed("servers", f"{client.credentials.server} does not answer: {error}", SERVER_LOG.format(server))]
 
 
