@@ -14,7 +14,7 @@ from moorings_core import cli
 from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import load
 from moorings_core.operations.access import grants
-from moorings_core.operations.access.objects import LABEL, NAMESPACE
+from moorings_core.operations.access.objects import KEY, LABEL, NAMESPACE
 from moorings_core.operations.admin_client import with_client
 from moorings_core.ports.errors import ServiceUnavailable
 from tests.dry_runs import plan_of
@@ -98,6 +98,14 @@ def test_a_renewal_names_both_rights_and_the_list_follows_the_bindings(server, a
     assert "writer has view in shop, staging" in output
     server.kubectl("delete", "rolebinding", "-n", "staging", "-l", f"{LABEL}=writer")
     assert ["writer", "view", "shop"] in [line.split()[:3] for line in access("list").stdout.splitlines()]
+
+
+def test_a_grant_whose_key_is_no_longer_trusted_has_ended(server, access):
+    access("grant former -n shop")
+    account, _ = objects_of(server, "former")
+    assert f'"{account["metadata"]["annotations"][KEY]}"' in server.kubectl("get", "--raw", "/openid/v1/jwks").stdout
+    server.kubectl("annotate", "serviceaccount", "-n", NAMESPACE, "-l", f"{LABEL}=former", "--overwrite", f"{KEY}=retired")
+    assert [line.split()[0] for line in access("list").stdout.splitlines() if line.endswith("ended")] == ["former"]
 
 
 def cut_off(monkeypatch, requests):

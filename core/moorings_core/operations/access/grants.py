@@ -6,15 +6,17 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
+import jwt
+
 from moorings_core.client.paging import all_of
 from moorings_core.client.resources import CLUSTER_ROLE_BINDINGS, NAMESPACES, ROLE_BINDINGS, SERVICE_ACCOUNTS
 from moorings_core.ports.client import Client, Delete
 from moorings_core.ports.errors import AlreadyExists, MooringsError, NotFound
-from moorings_core.ports.objects import Object, Resource, key_of, labels_of, name_of, uid_of
+from moorings_core.ports.objects import Object, Resource, annotation_of, key_of, labels_of, name_of, uid_of
 from moorings_core.terminal.progress import say
 
 from . import guards, objects
-from .objects import ALL_NAMESPACES, BINDING_PREFIX, EXPIRES, LABEL, NAMESPACE, Grant, Rights
+from .objects import ALL_NAMESPACES, BINDING_PREFIX, EXPIRES, KEY, LABEL, NAMESPACE, Grant, Rights
 
 BINDINGS = (ROLE_BINDINGS, CLUSTER_ROLE_BINDINGS)
 
@@ -36,7 +38,8 @@ async def grant(client: Client, holder: str, rights: Rights, seconds: int, save_
         await client.create(*objects.binding_for(holder, account, rights.role, namespace))
     token, expires = await _request_token(client, account, seconds)
     save_token(token)
-    finished = await client.patch(SERVICE_ACCOUNTS, account, NAMESPACE, {"metadata": {"annotations": {EXPIRES: expires}}})
+    annotations = {EXPIRES: expires, KEY: jwt.get_unverified_header(token).get("kid", "")}
+    finished = await client.patch(SERVICE_ACCOUNTS, account, NAMESPACE, {"metadata": {"annotations": annotations}})
     if earlier:
         for old in previous:
             say(f"revoking the earlier access of {holder}: {old}")
@@ -48,11 +51,13 @@ async def list_grants(client: Client) -> list[Grant]:
     """Return all grants, including expired ones, with the namespaces in which they still have a binding. Raises ApiError."""
     bindings = [binding for resource in BINDINGS for binding in await all_of(client, resource, labels=LABEL)]
     bound = {(name_of(binding), key_of(binding).namespace or ALL_NAMESPACES) for binding in bindings}
+    trusted = {key["kid"] for key in (await client.document("/openid/v1/jwks", {}))["keys"]}
     grants = []
     for account in await _accounts(client, LABEL):
         recorded = Grant.of(account)
         namespaces = tuple(name for name in recorded.rights.namespaces if (BINDING_PREFIX + name_of(account), name) in bound)
-        grants.append(replace(recorded, rights=Rights(recorded.rights.role, namespaces)))
+        is_key_retired = annotation_of(account, KEY) not in ("", *trusted)
+        grants.append(replace(recorded, rights=Rights(recorded.rights.role, namespaces), is_key_retired=is_key_retired))
     return grants
 
 

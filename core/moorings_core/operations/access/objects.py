@@ -18,6 +18,8 @@ LABEL = "moorings.dev/access"
 ROLE = "moorings.dev/access-role"
 NAMESPACES = "moorings.dev/access-namespaces"
 EXPIRES = "moorings.dev/access-expires"
+KEY = "moorings.dev/access-key"
+"""The ID of the key that has signed the token"""
 BINDING_PREFIX = "moorings:access:"
 ALL_NAMESPACES = "*"
 
@@ -42,6 +44,7 @@ class Grant:
     user: str
     rights: Rights
     expires: str
+    is_key_retired: bool = False
 
     @classmethod
     def of(cls, account: Object) -> Grant:
@@ -51,7 +54,9 @@ class Grant:
         return cls(labels_of(account)[LABEL], user, rights, annotation_of(account, EXPIRES))
 
     def state(self, now: datetime) -> str:
-        """Return "valid", "expired" or "unfinished"."""
+        """Return "valid", "expired", "unfinished", or "ended" by a new CA."""
+        if self.is_key_retired:
+            return "ended"
         try:
             expires = datetime.fromisoformat(self.expires)
         except ValueError:
