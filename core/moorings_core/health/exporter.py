@@ -20,7 +20,7 @@ log = get_logger(__name__)
 SHORTEST_PAUSE_SECONDS = 5.0
 LONGEST_PAUSE_SECONDS = 60.0
 PAUSE_FACTOR = 100
-"""A pause lasts this many times as long as the survey before it"""
+"""A pause lasts this many times as long as the CPU time during the survey before it. Waiting for a store costs nothing"""
 SURVEY_SECONDS = 60.0
 
 
@@ -38,9 +38,9 @@ class HealthExporter(Collector):
         pause = SHORTEST_PAUSE_SECONDS
         while True:
             await asyncio.sleep(pause)  # also at first: a server's start comes before its metrics
-            started = time.monotonic()
+            started = time.process_time()
             await self.refresh()
-            duration = time.monotonic() - started
+            duration = time.process_time() - started
             pause = min(max(SHORTEST_PAUSE_SECONDS, PAUSE_FACTOR * duration), LONGEST_PAUSE_SECONDS)
 
     async def refresh(self) -> None:

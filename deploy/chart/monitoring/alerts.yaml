@@ -26,6 +26,14 @@ groups:
       summary: A node is not Ready, or is short of memory, disk space or process IDs.
       runbook_url: docs/guides/troubleshooting.md#mooringsnodeunhealthy
 
+  - alert: MooringsAgentUnreachable
+    expr: up{job="moorings-agent"} == 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: The agent {{ $labels.instance }} can't be scraped. Autoscalers, logs and exec use the same port.
+      runbook_url: docs/guides/troubleshooting.md#mooringsagentunreachable
+
   - alert: MooringsComponentFailing
     expr: max without (instance) (moorings_health_problems{topic="components"}) > 0
     for: 10m

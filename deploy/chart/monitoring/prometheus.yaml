@@ -19,6 +19,6 @@ scrape_configs:
   scheme: https
   tls_config: {ca_file: ca.crt}
   authorization: {credentials_file: token}
-  # Only the dashboard needs the nodes. They are listed because Debian 12's Prometheus lacks kubernetes_sd_configs.
+  # The nodes are listed because Debian 12's Prometheus lacks kubernetes_sd_configs.
   static_configs:
   - targets: ["192.0.2.12:10250"]
