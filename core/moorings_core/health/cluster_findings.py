@@ -43,10 +43,12 @@ def version_of(node: Object) -> str:
     return version
 
 
-def servers(leases: Sequence[Object], now: datetime) -> Iterator[Finding]:
-    """Yield the servers by their Leases. One that was stopped in order has none."""
+def servers(leases: Sequence[Object], now: datetime, expected: int = 0) -> Iterator[Finding]:
+    """Yield the servers by their Leases. One that was stopped in order has none, and is missed only by the expected number."""
     live = live_servers(leases, now.timestamp())
     yield Finding("servers", f"{len(live)} running: {', '.join(live)}")
+    if len(set(map(address_of, leases))) < expected:
+        yield Finding.failed("servers", f"the cluster file has {expected} servers, but not all of them run", "moorings apply -f FILE")
     for lease in leases:
         address = address_of(lease)
         if is_live(lease, now.timestamp()):

@@ -13,6 +13,7 @@ from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config import cluster_map
 from moorings_core.config.cluster_file import with_lab
 from moorings_core.config.errors import ConfigError
+from moorings_core.config.machines_checks import server_count
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.findings import Finding
@@ -57,14 +58,14 @@ def _judge(config_map: Object, snapshot: Snapshot, server: ServerFacts, now: dat
     store = json.loads(annotation_of(config_map, IN_USE) or "{}")
     real = parse_labels(REAL_NODES)
     found = [
-        *findings.servers(snapshot.server_leases, now),
+        *findings.servers(snapshot.server_leases, now, expected=0 if is_lab else server_count(config.machines)),
         *findings.api_services(snapshot.api_services),
         *findings.store(store.get("backend", config.server.store.backend), server.readiness, server.address),
         *findings.nodes([node for node in snapshot.nodes if real.matches(labels_of(node))]),
         *findings.certificates(server.certificate_ends, snapshot.certificate_events, server.address, now),
         *failed_swaps(snapshot),
         *rolled_back_swaps(snapshot),
-        *volume_moves(snapshot),
+        *volume_moves(snapshot, now),
         *failing_calls(snapshot.waiting, snapshot.warnings, snapshot.attachments),
         *stranded_volumes(snapshot),
         *volume_backups(snapshot, now),

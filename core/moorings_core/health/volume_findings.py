@@ -3,14 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from datetime import datetime
 
-from moorings_core.component_helpers.volume_moves import COMPLETED, FAILED, SWAP, phase_of
+from moorings_core.component_helpers.volume_moves import COMPLETED, FAILED, RESUMING, SWAP, phase_of
 from moorings_core.component_helpers.volume_nodes import is_released, is_stranded, stranded_advice
+from moorings_core.controllers import timestamps
 from moorings_core.ports.findings import Finding
 from moorings_core.ports.objects import Object, is_deleting, key_of, labels_of, name_of
 
 from .cluster_findings import some
 from .snapshot import Snapshot
+
+RESUME_SECONDS = 120
+"""A move waits much longer for its pods, but they are down meanwhile"""
 
 
 def stranded_volumes(snapshot: Snapshot) -> list[Finding]:
@@ -21,13 +26,16 @@ def stranded_volumes(snapshot: Snapshot) -> list[Finding]:
     return [Finding.failed("volumes", f"Released on a node that no longer exists: {some(names)}", stranded_advice(min(names)))]
 
 
-def volume_moves(snapshot: Snapshot) -> Iterator[Finding]:
-    """Yield the claims that are moving, and those whose last move has failed. A swap answers for its own moves."""
+def volume_moves(snapshot: Snapshot, now: datetime) -> Iterator[Finding]:
+    """Yield the claims that are moving, whose pods stay down, or whose last move has failed. A swap reports its own failed moves."""
     moves = sorted((move for move in snapshot.moves if not is_deleting(move)), key=_order)
     last = {_claim_of(move): move for move in moves}
-    if moving := [claim for claim, move in last.items() if phase_of(move) not in (COMPLETED, FAILED)]:
+    if moving := [f"{claim} ({phase_of(move)})" for claim, move in last.items() if phase_of(move) not in (COMPLETED, FAILED)]:
         yield Finding("moves", f"under way: {some(moving)}")
     for claim, move in last.items():
+        if phase_of(move) == RESUMING and timestamps.since(move["status"].get("switchTime"), now) > RESUME_SECONDS:
+            text = f"{claim} has had its new volume for over {RESUME_SECONDS} s, but the move {move['status'].get('message')}"
+            yield Finding.failed("moves", text, f"kubectl -n {key_of(move).namespace} describe pods")
         if phase_of(move) == FAILED and SWAP not in labels_of(move):
             namespace, name = key_of(move)
             advice = f"remove the cause and move it again; or dismiss it: kubectl -n {namespace} delete volumemove {name}"

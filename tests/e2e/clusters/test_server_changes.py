@@ -1,5 +1,6 @@
 """The servers of one cluster grow, get lost, shrink and are restored, while a pod runs throughout."""
 
+import json
 import re
 
 import pytest
@@ -43,6 +44,21 @@ def grow_to_three(hosts):
     require_servers(hosts, 3)
 
 
+def await_problems(hosts, *topics):
+    def problems():
+        records = json.loads(hosts.moorings("cluster status -o json", code=None).stdout)
+        return {record["topic"] for record in records} & {"servers", "store"}
+
+    hosts.lab.wait_for(f"the problems {topics}", lambda: problems() == set(topics), 120)
+
+
+def stop_a_server_and_its_member(hosts):
+    hosts.on("host-3", "systemctl stop moorings-server; systemctl stop moorings-etcd")
+    await_problems(hosts, "servers", "store")
+    hosts.moorings("apply")
+    await_problems(hosts)
+
+
 def replace_the_first_by_another_host(hosts):
     power(hosts, "poweroff", "host-1")
     describe(hosts, 2, 3, 4)
@@ -55,6 +71,7 @@ def shrink_to_one(hosts):
     describe(hosts, 4)
     assert "the store moves from etcd to sqlite" in hosts.moorings("apply")
     require_servers(hosts, 1)
+    await_problems(hosts)
     assert hosts.leftovers("host-3") == ""
     assert not re.search("etcd|moorings-server|pki", hosts.leftovers("host-2"))
     assert "etcd" not in hosts.leftovers("host-4")
@@ -88,6 +105,7 @@ def test_servers_change_while_a_pod_keeps_running():
         kubectl(hosts, "wait pod/steady --for=condition=Ready --timeout=120s")
         kubectl(hosts, "exec steady -- sh -c 'mkdir -p /tmp; echo first > /tmp/mark'")
         grow_to_three(hosts)
+        stop_a_server_and_its_member(hosts)
         replace_the_first_by_another_host(hosts)
         shrink_to_one(hosts)
         restore_by_hand_while_a_node_is_off(hosts)

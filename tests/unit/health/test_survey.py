@@ -2,6 +2,7 @@
 
 import re
 import time
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -13,6 +14,7 @@ from moorings_core.api.apiextensions import volume_move_crd
 from moorings_core.client.problem_reports import write_node_condition
 from moorings_core.client.resources import API_SERVICES, CONFIG_MAPS, EVENTS, NODES, PERSISTENT_VOLUME_CLAIMS, VOLUME_MOVES
 from moorings_core.component_helpers.volume_moves import SWAP
+from moorings_core.controllers.timestamps import stamp
 from moorings_core.health.driver_findings import PROVISIONER
 from moorings_core.health.exporter import HealthExporter
 from moorings_core.health.survey import ServerFacts, survey
@@ -132,6 +134,16 @@ async def test_only_the_last_move_of_a_claim_counts(api, exporter):
     assert await problems_after("c", "Failed", {}) == ["the move of default/data has failed: full"]
     assert await problems_after("b", "Completed", {}) == []
     assert await problems_after("a", "Failed", {SWAP: "uid"}) == []
+
+
+@pytest.mark.parametrize(("seconds", "count"), [(0, 0), (150, 1)])
+async def test_a_swaps_move_whose_pods_stay_down_is_a_problem(api, exporter, seconds, count):
+    await api.create(*(definition for _, definition in volume_move_crd.objects()))
+    status = {"phase": "Resuming", "switchTime": stamp(datetime.now(UTC) - timedelta(seconds=seconds))}
+    kind = {"apiVersion": VOLUME_MOVES.api_version, "kind": VOLUME_MOVES.kind}
+    await api.create(kind | {"metadata": {"name": "a", "labels": {SWAP: "uid"}}, "spec": {"claimName": "data"}, "status": status})
+    await exporter.refresh()
+    assert samples(exporter)["moves"] == count
 
 
 def test_alerts_cover_the_topics_and_link_to_their_sections():

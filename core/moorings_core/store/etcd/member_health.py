@@ -12,12 +12,15 @@ from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any
 
+from moorings_core import problems
 from moorings_core.log import get_logger
 
 log = get_logger(__name__)
 PERIOD, PROBE_SECONDS = 0.5, 1.0
 ABORT_AFTER = 2
 """Failed checks in a row after which a member's calls are cancelled; after one it only gets no new ones"""
+REPORT_AFTER = 30
+"""Failed checks in a row that take longer than a member's restart"""
 SILENT_SECONDS = 3.0
 """Longer than an election takes with etcd's default timers"""
 
@@ -46,6 +49,13 @@ class MemberHealth:
 
     async def run(self) -> None:
         """Check all members until cancelled."""
+        try:
+            await self._check()
+        finally:
+            for endpoint in self._endpoints:
+                problems.clear("store", (self, endpoint))
+
+    async def _check(self) -> None:
         answered = time.monotonic()
         while True:
             pause = asyncio.sleep(PERIOD)
@@ -60,6 +70,10 @@ class MemberHealth:
         if answers != self.is_healthy(endpoint):
             log.warning("etcd member answers again" if answers else "etcd member does not answer", endpoint=endpoint)
         self._failures[endpoint] = 0 if answers else self._failures[endpoint] + 1
+        if self._failures[endpoint] >= REPORT_AFTER:
+            problems.report("store", f"the etcd member at {endpoint} does not answer", (self, endpoint))
+        else:
+            problems.clear("store", (self, endpoint))
         if self._failures[endpoint] >= ABORT_AFTER:
             for call in list(self._calls[endpoint]):
                 call.cancel()
