@@ -42,6 +42,8 @@ TOKENS = {"ec2": ("NextToken", "NextToken"), "elbv2": ("NextMarker", "Marker"), 
 
 SESSION_ERRORS = (exceptions.SSOError, exceptions.TokenRetrievalError, exceptions.LoginError, exceptions.CredentialRetrievalError)
 """Raised before a request is sent, so nothing has happened"""
+STILL_EXPIRED = "the refreshed credentials are still expired"
+"""botocore has no class for this error. Source: its credentials.py"""
 
 READS = ("describe", "get", "list")
 HARMLESS = (
@@ -186,7 +188,7 @@ def _error(operation: str, error: Exception) -> CloudError | None:
         return translate(response.code, str(message or ""), response.status)
     if isinstance(error, (NoCredentialsError, PartialCredentialsError)):
         return AccessDenied(f"{error}: see docs/guides/aws.md for where credentials are looked for")
-    if isinstance(error, SESSION_ERRORS):
+    if isinstance(error, SESSION_ERRORS) or (isinstance(error, RuntimeError) and STILL_EXPIRED in str(error)):
         return _session_ended(error)
     if isinstance(error, ParamValidationError):
         return InvalidConfiguration(f"{operation}: {error}")

@@ -118,6 +118,9 @@ def choose_subnets(facts: Facts, name: str, *, internal: bool, wanted: Sequence[
     for each in sorted(tagged or mine, key=lambda each: (cluster_tag(name) not in each.tags, each.id)):
         if tagged or internal or each.public:
             chosen.setdefault(each.zone, each)
+    if not chosen and any(of_another_cluster(each.tags, name) for each in facts.subnets):
+        advice = f"add the tag {cluster_tag(name)}=shared to them, or name them as `subnets` in the parameters of `cloud` and `machines`"
+        raise InvalidConfiguration(f"{facts.vpc} has no subnet with {role}=1, apart from those tagged for another cluster: {advice}")
     if not chosen:
         raise InvalidConfiguration(f"{facts.vpc} has no subnet for this load balancer: tag one subnet per zone with {role}=1")
     return sorted(chosen.values(), key=lambda each: each.id)

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+import sys
+from contextlib import redirect_stdout
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -11,7 +13,7 @@ import click
 from moorings_core.operations.acceptance import OPTIONAL_STEPS
 from moorings_core.terminal.finding_output import Layout, exit_code
 from moorings_core.terminal.plan_review import ask, is_at_terminal
-from moorings_core.terminal.signals import Interruptions, ended_by_signals
+from moorings_core.terminal.signals import Interruptions, UnfailingOutput, ended_by_signals
 
 from .cluster_lifecycle import BUNDLES, CHECK_IMAGE, FILE, NEW_FILE
 from .option_types import WholeSeconds
@@ -72,7 +74,8 @@ def acceptance(
     with ended_by_signals():
         findings = run(ClusterFile.load(file), request, interruptions)
     if findings:
-        LAYOUT.show(findings)
+        with redirect_stdout(UnfailingOutput(sys.stdout.fileno())):  # Ctrl-C also ends `tee`
+            LAYOUT.show(findings)
         is_deleted = not findings[-1].is_error
         raise SystemExit(INTERRUPTED if interruptions.has_any() and is_deleted else exit_code(findings))
 

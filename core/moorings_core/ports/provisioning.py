@@ -222,18 +222,24 @@ class FindsKeptDisks(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class TrialRules:
-    """How `moorings cloud acceptance` derives its cluster from the user's. A backend that supports it has these as `TRIAL`."""
+    """What the trial cluster of `moorings cloud acceptance` takes from the user's file."""
 
-    existing_network: str
-    """The parameter of `cloud` that names a network which other clusters may share"""
-    exclusive: tuple[str, ...]
-    """The parameters of `cloud` whose values two clusters must not share"""
-    routing: tuple[str, ...]
-    """The parameters of `cloud` that only routes to pods need"""
+    shares_network: bool
+    """Whether the file names a network in which other clusters may run"""
+    excluded: tuple[str, ...]
+    """The parameters of `cloud` with which it would disturb the user's cluster"""
     disk: tuple[str, ...]
     """The parameters of a storage class that a small disk keeps"""
     encryption: tuple[str, ...]
     """The parameters of a storage class that choose its encryption"""
+
+
+@runtime_checkable
+class SupportsTrials(Protocol):
+    """A provisioner's backend on which `moorings cloud acceptance` can run."""
+
+    def trial_rules(self, config: ClusterConfig, /) -> TrialRules:
+        """Return the rules for a user's file. Pure."""
 
 
 class ProvisionerBackend(Protocol):

@@ -43,7 +43,7 @@ class Interruptions:
     @contextmanager
     def deferred(self, notice: str) -> Iterator[None]:
         """Answer these signals with a notice. Progress output can't fail, since they also end the terminal or the pipe's reader."""
-        output = _UnfailingOutput(sys.stderr.fileno())
+        output = UnfailingOutput(sys.stderr.fileno())
 
         def note(number: int, frame: FrameType | None) -> None:
             self._count += 1
@@ -59,19 +59,25 @@ class Interruptions:
                 signal.signal(number, handler)
 
 
-class _UnfailingOutput(io.StringIO):
-    """Writes to a descriptor without a buffer, which a signal handler could not enter safely."""
+class UnfailingOutput(io.StringIO):
+    """Writes to a descriptor, or else to the terminal. It has no buffer, which a signal handler could not enter safely."""
 
     def __init__(self, descriptor: int) -> None:
         super().__init__()
         self._descriptor = descriptor
 
     def fileno(self) -> int:
+        """Return the descriptor."""
         return self._descriptor
 
     def write(self, text: str) -> int:
-        with suppress(OSError):
-            os.write(self._descriptor, text.encode(errors="replace"))
+        """Write text, or drop it."""
+        data = text.encode(errors="replace")
+        try:
+            os.write(self._descriptor, data)
+        except OSError:
+            with suppress(OSError), open("/dev/tty", "wb", buffering=0) as terminal:
+                terminal.write(data)
         return len(text)
 
 

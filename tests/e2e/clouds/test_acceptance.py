@@ -123,3 +123,14 @@ def test_a_run_after_a_kill_deletes_the_leftovers_and_after_ctrl_c_its_own(make_
     assert account.leftovers() == set()
     assert account.transcript().results == {"create": "ok", "network": "skipped", "loadbalancer": "failed", "delete": "ok"}
     assert account.local_files() == []
+
+
+def test_a_bucket_that_cannot_be_listed_fails_the_deletion_and_is_deleted_later(make_lab, tmp_path):
+    account = Account(make_lab, tmp_path, "aws")
+    account.stopped(lambda: account.lab.cloud()["instances"], "KILL")
+    assert "machine trial-" in account.shell(f"{COMMAND} --delete-only --dry-run").stdout
+    with account.lab.fault("deny", "s3:ListAllMyBuckets"):
+        assert account.shell(f"{COMMAND} --delete-only").returncode == 1
+    assert [name.split()[0] for name in account.leftovers()] == ["bucket"]
+    assert account.shell(f"{COMMAND} --delete-only > /dev/full").returncode == 0
+    assert account.leftovers() == set()

@@ -55,7 +55,8 @@ def test_in_a_shared_network_it_takes_no_route_tag_or_range_of_the_users_cluster
     [
         ("gce", {"type": "pd-ssd", "reclaimPolicy": "Retain"}, [{"type": "pd-ssd"}, {"type": "pd-ssd", "encrypted": True}]),
         ("aws", {"encrypted": False}, [{}, {"encrypted": True}]),
-        ("aws", {"encrypted": True, "kmsKeyId": "alias/shop"}, [{}, {"encrypted": True, "kmsKeyId": "alias/shop"}]),
+        ("aws", {"encrypted": True, "kmsKeyId": "alias/shop"}, [{}, {"encrypted": True}]),
+        ("aws", {"luks": True}, [{}, {"luks": True}]),
     ],
 )
 def test_one_class_is_plain_and_the_other_is_encrypted_in_the_users_way(tmp_path, like, given, expected):
@@ -69,6 +70,23 @@ def test_skipped_steps_need_neither_a_bucket_nor_encryption(tmp_path):
     assert [entry.name for entry in config.storage] == ["plain"]
 
 
+def test_the_users_own_firewall_rules_cover_the_trial(tmp_path):
+    config = trial(tmp_path, "gce", {"network": "office", "firewalls": False, "nodeTags": ["k8s"]}, server={"port": 8443}).config
+    assert (config.cloud.parameters["nodeTags"], config.server.port) == (["k8s"], 8443)
+
+
+def test_expired_credentials_fail_the_deletion_with_advice(tmp_path, monkeypatch):
+    credentials = {"ACCESS_KEY_ID": "a", "SECRET_ACCESS_KEY": "b", "SESSION_TOKEN": "c", "CREDENTIAL_EXPIRATION": "2020-01-01T00:00:00Z"}
+    for name, value in credentials.items():
+        monkeypatch.setenv(f"AWS_{name}", value)
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    monkeypatch.setattr(cleanup, "PAUSES", [0])
+    finding = cleanup.delete(trial(tmp_path, "aws", {"endpoint": "http://127.0.0.1:1"}), trial_file.new_uid())
+    assert finding.is_error
+    assert "log in again" in finding.text
+    assert "--delete-only" in finding.advice
+
+
 def test_listed_hosts_are_refused(tmp_path):
     with pytest.raises(Refused, match="on GCE or AWS"):
         trial(tmp_path, "metal")
@@ -76,10 +94,11 @@ def test_listed_hosts_are_refused(tmp_path):
 
 def test_only_a_cluster_with_a_trials_uid_is_a_leftover(tmp_path):
     file = trial(tmp_path, "aws")
-    uid = trial_file.new_uid()
-    assert cleanup.leftover_uid(file, SimpleNamespace(exists=True, uid=uid)) == uid
+    uid, earlier = trial_file.new_uid(), trial_file.new_uid()
+    buckets = SimpleNamespace(listed=lambda: dict.fromkeys([earlier, uid, str(uuid.UUID(int=1))], "s3://bucket"))
+    assert cleanup.leftovers(file, SimpleNamespace(exists=True, uid=uid, buckets=buckets)) == [uid, earlier]
     with pytest.raises(Refused, match="was not created by this command"):
-        cleanup.leftover_uid(file, SimpleNamespace(exists=True, uid=str(uuid.UUID(int=1))))
+        cleanup.leftovers(file, SimpleNamespace(exists=True, uid=str(uuid.UUID(int=1))))
 
 
 def test_a_path_keeps_only_the_apis_own_words():
@@ -124,4 +143,4 @@ with interruptions.deferred("wait"), step("deleting"):
 print(interruptions.has_any())
 """
     with open("/dev/full", "w") as broken:
-        assert subprocess.check_output([sys.executable, "-c", script], stderr=broken, text=True) == "True\n"
+        assert subprocess.check_output([sys.executable, "-c", script], stderr=broken, text=True, start_new_session=True) == "True\n"

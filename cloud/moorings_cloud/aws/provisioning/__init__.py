@@ -11,14 +11,6 @@ from moorings_cloud.aws import require_boto3
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.provisioning import Provisioner, ProvisioningContext, TrialRules
 
-TRIAL = TrialRules(
-    existing_network="vpc",
-    exclusive=("clusterName",),
-    routing=(),
-    disk=("endpoint", "fsType"),
-    encryption=("encrypted", "kmsKeyId", "luks"),
-)
-
 
 def find_cluster(config: ClusterConfig) -> str:
     """Return the UID that the resources with this cluster's name carry, "" if there are none. Raises CloudError."""
@@ -34,3 +26,10 @@ def create(context: ProvisioningContext) -> Provisioner:
     from .provisioner import AwsProvisioner
 
     return AwsProvisioner(context)
+
+
+def trial_rules(config: ClusterConfig, /) -> TrialRules:
+    """Return what a trial takes from a file. Only a role of the user's has the rights to a KMS key."""
+    key = ("kmsKeyId",) if config.machines.parameters.get("instanceProfile") else ()
+    shares_network = bool(config.cloud.parameters.get("vpc"))
+    return TrialRules(shares_network, ("clusterName",), disk=("endpoint", "fsType"), encryption=("encrypted", "luks", *key))

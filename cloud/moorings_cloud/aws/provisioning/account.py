@@ -21,7 +21,7 @@ from .blueprint import Blueprint
 from .calls import POLICY_ADVICE, has_code
 from .ownership import Mark
 
-NO_DRY_RUN = Finding.skipped("other permissions, and a new account's restrictions", "they show only on use")
+NO_DRY_RUN = Finding.skipped("other permissions, such as those to delete, and a new account's restrictions", "they show only on use")
 
 
 class Account:

@@ -13,14 +13,6 @@ from moorings_core.ports.provisioning import Provisioner, ProvisioningContext, T
 
 from .provisioner import GceProvisioner
 
-TRIAL = TrialRules(
-    existing_network="network",
-    exclusive=("nodeTags",),
-    routing=("podRange",),
-    disk=("endpoint", "fsType", "type"),
-    encryption=("encrypted", "disk-encryption-kms-key"),
-)
-
 
 def find_cluster(config: ClusterConfig, /) -> str:
     """Return the UID of the cluster with this name in the project, "" if there is none. Raises MooringsError."""
@@ -32,3 +24,13 @@ def create(context: ProvisioningContext, /) -> Provisioner:
     """Return the provisioner. Raises MooringsError."""
     require_client()
     return GceProvisioner(context)
+
+
+def trial_rules(config: ClusterConfig, /) -> TrialRules:
+    """Return what a trial takes from a file. Its firewall rules must not open the user's machines, but the user's must cover it."""
+    shares_network = bool(config.cloud.parameters.get("network"))
+    excluded = ["podRange"] if shares_network else []
+    if config.cloud.parameters.get("firewalls", True):
+        excluded.append("nodeTags")
+    encryption = ("encrypted", "disk-encryption-kms-key")
+    return TrialRules(shares_network, tuple(excluded), disk=("endpoint", "fsType", "type"), encryption=encryption)

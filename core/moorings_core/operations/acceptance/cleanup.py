@@ -9,9 +9,11 @@ from moorings_core.operations.clusters.cloud_deletion import CloudDeletion
 from moorings_core.operations.clusters.cloud_machines import CloudMachines
 from moorings_core.operations.clusters.cluster_text import ClusterFile
 from moorings_core.operations.clusters.errors import Refused, StepFailed, listing
-from moorings_core.operations.clusters.session import Options, open_session
-from moorings_core.ports.errors import MooringsError, reason_of
+from moorings_core.operations.clusters.session import Options, Session, open_session
+from moorings_core.ports.buckets import PARAMETER, BucketUnavailable
+from moorings_core.ports.errors import reason_of
 from moorings_core.ports.findings import Finding
+from moorings_core.terminal.plans import Plan
 from moorings_core.terminal.progress import say
 
 from .trial_file import is_trial
@@ -22,13 +24,40 @@ PAUSES = (0, 5, 20)
 ADVICE = "it may still cost money: correct this, and repeat the command with --delete-only"
 
 
-def leftover_uid(file: ClusterFile, cloud: CloudMachines) -> str:
-    """Return the UID of an earlier trial that still has resources, or "". Raises Refused."""
-    if not cloud.exists:
-        return ""
-    if not is_trial(cloud.uid):
+def leftovers(file: ClusterFile, cloud: CloudMachines) -> list[str]:
+    """Return the UIDs of earlier trials that still have resources, or only a bucket. Raises MooringsError."""
+    if cloud.exists and not is_trial(cloud.uid):
         raise Refused(f"the cluster {file.config.name} was not created by this command, so it stays: choose another metadata.name")
-    return cloud.uid
+    uids = [cloud.uid] if cloud.exists else []
+    try:
+        owners = _bucket_owners(file, cloud)
+    except Refused:
+        if not uids:
+            raise
+        return uids  # their deletion stops the bill, and then fails for the same reason
+    return [*uids, *(uid for uid in owners if is_trial(uid) and uid not in uids)]
+
+
+def _bucket_owners(file: ClusterFile, cloud: CloudMachines) -> list[str]:
+    try:
+        return sorted(cloud.buckets.listed()) if cloud.buckets else []
+    except BucketUnavailable as error:
+        if file.config.machines.parameters[PARAMETER]:
+            raise Refused(f"the trial's bucket can't be looked for: {error}. With --skip recovery, a trial has none") from error
+        return []
+
+
+async def plan(file: ClusterFile, uid: str) -> Plan:
+    """Return what `delete` would delete. Raises MooringsError."""
+    async with open_session(file, Options(dry_run=True), uid) as session:
+        return Plan(f"cluster {file.config.name}", await _deletion(session).plan())
+
+
+def _deletion(session: Session) -> CloudDeletion:
+    assert session.cloud
+    deletion = CloudDeletion(session, session.cloud, delete_data=True)
+    deletion.has_cluster = True  # or it would turn to the data of other clusters with this name
+    return deletion
 
 
 def delete(file: ClusterFile, uid: str) -> Finding:
@@ -41,7 +70,7 @@ def delete(file: ClusterFile, uid: str) -> Finding:
             time.sleep(pause)
         try:
             asyncio.run(_delete_once(file, uid))
-        except (MooringsError, OSError, ExceptionGroup) as error:
+        except Exception as error:  # whatever it is, the user has to learn that machines may be left
             problem = reason_of(error)
         else:
             return Finding(STEP, f"nothing of {file.config.name} is left")
@@ -51,9 +80,10 @@ def delete(file: ClusterFile, uid: str) -> Finding:
 async def _delete_once(file: ClusterFile, uid: str) -> None:
     async with open_session(file, Options(), uid) as session:
         assert session.cloud
-        deletion = CloudDeletion(session, session.cloud, delete_data=True)
-        deletion.has_cluster = True  # or it would turn to the data of other clusters with this name
+        deletion = _deletion(session)
         await deletion.plan()
         await deletion.run()
         if deletion.left:
             raise StepFailed(listing("the cloud still has", map(str, deletion.left)))
+        if uid in _bucket_owners(file, session.cloud):
+            raise StepFailed("the cloud still lists its bucket")

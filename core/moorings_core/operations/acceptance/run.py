@@ -14,6 +14,7 @@ from moorings_core.operations.clusters.cloud_machines import CloudMachines
 from moorings_core.operations.clusters.cluster_text import ClusterFile
 from moorings_core.operations.clusters.local_files import work_directory
 from moorings_core.operations.clusters.session import Options
+from moorings_core.ports import buckets
 from moorings_core.ports.findings import Finding
 from moorings_core.terminal.plan_review import Review
 from moorings_core.terminal.progress import say
@@ -45,17 +46,19 @@ class Request:
 def run(source: ClusterFile, request: Request, interruptions: Interruptions) -> list[Finding]:
     """Return the results, of which the deletion's is the last; none in a dry run. Raises MooringsError before anything is created."""
     start = time.time()
+    if source.config.machines.parameters.get(buckets.PARAMETER) is False:
+        request = replace(request, skipped=request.skipped | {"recovery"})
     name = trial_file.trial_name(source.config.name)
     with work_directory(f"{name}.acceptance", is_exclusive=True) as directory:
         call_log.enable(directory / CREATOR_CALLS)
         file = trial_file.write(source, directory, request.skipped)
         cloud = CloudMachines(file, dry_run=True)
-        if uid := cleanup.leftover_uid(file, cloud):
-            say(f"an earlier run has left the cluster {name}, which has to be deleted first")
+        if leftovers := cleanup.leftovers(file, cloud):
+            say(f"an earlier run has left the cluster {name}, which has to be deleted before the account is checked")
             if request.options.dry_run:
+                Review(dry_run=True).show(asyncio.run(cleanup.plan(file, leftovers[0])))
                 return []
-            with interruptions.deferred(NOTICE):
-                deletion = cleanup.delete(file, uid)
+            deletion = _delete_all(file, leftovers, interruptions)
             if deletion.is_error or request.deletes_only or interruptions.has_any():
                 return [deletion]
         elif request.deletes_only:
@@ -71,6 +74,16 @@ def run(source: ClusterFile, request: Request, interruptions: Interruptions) -> 
             steps = _try_and_delete(order, interruptions)
             problems = _write_transcript(request.transcript, order, start, steps)
         return [*problems, *(step.finding for step in steps)]
+
+
+def _delete_all(file: ClusterFile, uids: list[str], interruptions: Interruptions) -> Finding:
+    """Return the first failure, or else the last result."""
+    with interruptions.deferred(NOTICE):
+        for uid in uids:
+            deletion = cleanup.delete(file, uid)
+            if deletion.is_error:
+                break
+    return deletion
 
 
 def _show_bill(file: ClusterFile, options: Options) -> None:

@@ -56,7 +56,7 @@ class Trial:
 
     def __init__(self, file: ClusterFile, options: Options, uid: str, server_calls: Path) -> None:
         self._file = file
-        self._options = replace(options, check=False, server_flags=("--cloud-call-log", str(SERVER_CALL_LOG)))
+        self._options = replace(options, is_trial=True, server_flags=("--cloud-call-log", str(SERVER_CALL_LOG)))
         self._uid = uid
         self._server_calls = server_calls
         self._server = f"{file.config.name}-server-1"

@@ -17,7 +17,7 @@ from moorings_core.ports import buckets
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.machines import NODE, SERVER
 from moorings_core.ports.objects import Object
-from moorings_core.ports.provisioning import TrialRules
+from moorings_core.ports.provisioning import SupportsTrials, TrialRules
 
 UID_MARK = "acce97a9ce00"
 """The end of every trial's UID. All resources carry the UID, so any workstation can tell them from a user's cluster of that name"""
@@ -48,8 +48,9 @@ def write(source: ClusterFile, directory: Path, skipped: Collection[str], defaul
     config = source.config
     rules = _rules(source)
     given = yaml.safe_load(source.text)
-    tree = {
+    tree: Object = {
         "metadata": {"name": trial_name(config.name)},
+        "server": {"port": config.server.port},
         "cloud": _cloud(config, rules),
         "network": _network(config, rules, given.get("network")),
         "services": _services(config),
@@ -58,7 +59,7 @@ def write(source: ClusterFile, directory: Path, skipped: Collection[str], defaul
         "machines": _machines(config, given["machines"], default_zone, has_bucket="recovery" not in skipped),
     }
     if "recovery" not in skipped:
-        tree["server"] = {"backups": {"every": BACKUP_INTERVAL}}
+        tree["server"]["backups"] = {"every": BACKUP_INTERVAL}
     path = directory / "trial.yaml"
     path.write_text(yaml.safe_dump(tree, sort_keys=False))
     return replace(ClusterFile.load(path), ssh=source.ssh)
@@ -66,28 +67,23 @@ def write(source: ClusterFile, directory: Path, skipped: Collection[str], defaul
 
 def _rules(source: ClusterFile) -> TrialRules:
     if source.config.machines.pools:
-        rules = getattr(backends.registered("provisioner", source.config.cloud.backend), "TRIAL", None)
-        if isinstance(rules, TrialRules):
-            return rules
+        backend = backends.registered("provisioner", source.config.cloud.backend)
+        if isinstance(backend, SupportsTrials):
+            return backend.trial_rules(source.config)
     raise Refused(f"{source.path} needs machines.pools on GCE or AWS: `moorings examples gce` or `aws` copies such a file")
-
-
-def _shares_network(config: ClusterConfig, rules: TrialRules) -> bool:
-    return bool(config.cloud.parameters.get(rules.existing_network))
 
 
 def _cloud(config: ClusterConfig, rules: TrialRules) -> Object:
     """In a shared network, routes to the trial's pods would compete with those of the user's cluster."""
-    parameters = {name: value for name, value in config.cloud.parameters.items() if name not in rules.exclusive}
-    if _shares_network(config, rules):
+    parameters = {name: value for name, value in config.cloud.parameters.items() if name not in rules.excluded}
+    if rules.shares_network:
         parameters["routes"] = "none"
-        parameters = {name: value for name, value in parameters.items() if name not in rules.routing}
     return {"backend": config.cloud.backend, "parameters": parameters}
 
 
 def _network(config: ClusterConfig, rules: TrialRules, section: Object | None) -> Object:
     network = config.network
-    if _shares_network(config, rules) or network.backend in NEEDS_ADDONS or "bgp" in network.parameters:
+    if rules.shares_network or network.backend in NEEDS_ADDONS or "bgp" in network.parameters:
         return _only(section, ("podCIDRs", "nodePrefix"))
     return section or {}
 
@@ -113,7 +109,7 @@ def _storage(config: ClusterConfig, rules: TrialRules, *, has_encrypted: bool) -
 
 def _machines(config: ClusterConfig, section: Object, default_zone: str, *, has_bucket: bool) -> Object:
     """Both machines are in one zone, because a disk has to move between them."""
-    index, servers = next((index, pool) for index, pool in enumerate(config.machines.pools) if SERVER in pool.roles)
+    index, servers = next((index, pool) for index, pool in enumerate(config.machines.pools) if SERVER in pool.roles and pool.count)
     shape = _only(section["pools"][index], ("type", "image", "diskSize"))
     zone = next(iter(servers.zones), default_zone)
     pools = [{"name": "server", "roles": [SERVER, NODE], **shape}, {"name": "worker", **shape}]

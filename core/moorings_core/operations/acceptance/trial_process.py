@@ -85,7 +85,7 @@ async def _run_steps(order: Order, sender: Connection) -> None:
     for name in STEPS:
         start = time.time()
         if name in order.skipped:
-            finding = Finding.skipped(name, "by --skip")
+            finding = Finding.skipped(name, "by --skip or the file")
         elif not has_cluster:
             finding = Finding.skipped(name, "there is no cluster")
         else:
@@ -103,7 +103,7 @@ async def _attempt(name: str, step: Awaitable[str]) -> Finding:
     say(f"== {name}")
     try:
         finding = await finding_of(name, step)
-    except (MooringsError, OSError, ExceptionGroup) as error:
+    except Exception as error:  # a real account may do what no double does
         finding = Finding.failed(name, reason_of(error))
     say(*PROGRESS.lines([finding]))
     return finding

@@ -196,10 +196,9 @@ class Growth(Census):
             self.unreachable += [(session.cloud.target(machine), "it is stopped") for machine in stopped]
             self._judge()
         except BaseException:
-            say(
-                "the resources created so far remain and are billed: repeat this command, or run `moorings cluster delete -f "
-                f"{session.file.path}`"
-            )
+            if not session.options.is_trial:
+                deletion = f"moorings cluster delete -f {session.file.path}"
+                say(f"the resources created so far remain and are billed: repeat this command, or run `{deletion}`")
             raise
         return settings
 

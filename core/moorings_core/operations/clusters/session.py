@@ -43,6 +43,8 @@ class Options:
     check_image: str = ""
     waivers: frozenset[Waiver] = frozenset()
     server_flags: Sequence[str] = ()
+    is_trial: bool = False
+    """Whether the caller checks and deletes the cluster itself"""
 
 
 @dataclass(slots=True)

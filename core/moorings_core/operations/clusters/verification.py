@@ -29,6 +29,8 @@ async def verify(
     client: HttpClient, options: Options, heading: str, checks: Collection[str] = CHECKS, node: str = "", *, absent: Collection[str] = ()
 ) -> None:
     """Check the cluster, or one node with a peer. heading: of the error. absent: nodes that are known to be off. Raises CheckFailed."""
+    if options.is_trial:
+        return
     nodes = await survey.read_nodes(client)
     if not options.check or not nodes:
         say(f"not checked{'' if nodes else ': the cluster has no nodes'}")
