@@ -133,6 +133,12 @@ def test_nodes_get_the_programs_of_their_storage(storage, expected):
     assert packages_for(config_of([node], storage=[storage]), node) == expected
 
 
+def test_a_needed_package_counts_as_missing_until_it_is_configured():
+    facts = host_facts.parse(output_of(**{"unfinished-packages": "containerd\nca-certificates\nvim"}), 1000, 1000)
+    node = host(2, unfinished_packages=facts.unfinished_packages)
+    assert packages_for(config_of([node]), node) == ["ca-certificates", "containerd"]
+
+
 @pytest.mark.parametrize("is_available", [True, False])
 def test_a_broken_package_source_matters_only_if_the_packages_are_missing(tmp_path, is_available):
     apt = tmp_path / "apt-get"

@@ -78,8 +78,9 @@ def check_platform(config: ClusterConfig, host: Host) -> Iterator[Finding]:
 
 def packages_for(config: ClusterConfig, host: Host) -> list[str]:
     """Return the packages that will be installed."""
-    platform = host.facts.platform
-    return missing_packages(config, host.target.roles, host.facts.programs, platform.python if platform else "")
+    facts = host.facts
+    python = facts.platform.python if facts.platform else ""
+    return missing_packages(config, host.target.roles, facts.programs, python, facts.unfinished_packages)
 
 
 def _unmet_needs(config: ClusterConfig, host: Host) -> Iterator[Finding]:

@@ -15,6 +15,7 @@ from moorings_core.config import installation
 from moorings_core.operations.bundles.platforms import PYTHONS, Platform
 from moorings_core.store import active_store
 
+from .apt import UNFINISHED_PACKAGES
 from .membership import CURRENT, FINISHED, RECORD, RELEASES, Membership
 from .packages import possible_needs
 from .ssh import Connection, ScriptFailed
@@ -48,6 +49,7 @@ done
 test -d /usr/share/zoneinfo && echo zoneinfo
 test -n "$(ls /etc/ssl/certs)" && echo certificates
 test -d /run/systemd/system && echo systemd
+section unfinished-packages; {UNFINISHED_PACKAGES}
 section missing-modules
 test -e "/lib/modules/$(uname -r)/modules.dep" && command -v modprobe >/dev/null && for name in $kernel_modules; do
   test -d /sys/module/$name || modprobe --dry-run --quiet $name || echo $name
@@ -124,6 +126,8 @@ class HostFacts:
     """The SHA-256 of its copy of machines.restic"""
     missing_modules: frozenset[str] = frozenset()
     """Of its kernel; none if that can't be told"""
+    unfinished_packages: frozenset[str] = frozenset()
+    """Their programs may be there, but dpkg has not configured them"""
 
     @property
     def stored_cluster(self) -> str:
@@ -165,6 +169,7 @@ def parse(output: str, before: float, after: float) -> HostFacts:
         pythons=_pythons(lines["pythons"]),
         programs=frozenset(lines["programs"]),
         missing_modules=frozenset(lines["missing-modules"]),
+        unfinished_packages=frozenset(lines["unfinished-packages"]),
         clock_offset=max(clock - after, 0) + min(clock + 1 - before, 0),
         addresses=dict(_addresses(text["addresses"])),
         routes=_routes(text["routes"], text["routes6"]),

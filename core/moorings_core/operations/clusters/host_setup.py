@@ -65,7 +65,8 @@ async def install_packages(config: ClusterConfig, host: Host) -> None:
     if missing := packages_for(config, host):
         configuration = containerd_config.SCRIPT if "containerd" in missing else ""
         await host.connection.change(configuration + packages.install_script(missing))
-        host.facts = await read_facts(host.connection)
+        # apt has succeeded, so an unfinished package belongs to an upgrade that has begun since.
+        host.facts = replace(await read_facts(host.connection), unfinished_packages=frozenset())
         if remaining := packages_for(config, host):
             raise ScriptFailed(f"apt-get has installed {', '.join(remaining)}, but their programs are not found: check root's PATH")
 

@@ -10,6 +10,7 @@ from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.machines import NODE, SERVER
 from moorings_core.ports.needs import Need
 
+from . import apt
 from .cluster_text import has_own_etcd
 
 BASE = (
@@ -21,10 +22,6 @@ BASE = (
 )
 """What hosts need with any backends"""
 ETCD_MEMBER = Need("etcd", ["etcd"], ["etcd-server"], roles=(SERVER,), service="etcd")
-APT = "DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get -qq -o DPkg::Lock::Timeout=600"
-KEEP_CONFIGURATION = "-o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold"
-"""dpkg would ask about a file that is there already, such as containerd's config.toml, and fail without an answer"""
-UPDATE_SECONDS = 300
 
 
 def possible_needs() -> list[Need]:
@@ -40,17 +37,23 @@ def host_needs(config: ClusterConfig, roles: Collection[str]) -> list[Need]:
     return [need for need in needs if any(role in roles for role in need.roles)]
 
 
-def missing_packages(config: ClusterConfig, roles: Collection[str], programs: Collection[str], python: str) -> list[str]:
-    """Return what a host with these programs lacks. python: the version that it will use, "" if it has none."""
+def missing_packages(
+    config: ClusterConfig, roles: Collection[str], programs: Collection[str], python: str, unfinished: Collection[str] = ()
+) -> list[str]:
+    """Return what a host with these programs lacks.
+
+    python: the version that it will use, "" if it has none. unfinished: packages that dpkg has begun to install.
+    """
     system = {f"ensurepip-{python}": f"python{python or 3}-venv", "certificates": "ca-certificates"}
     if SERVER in roles:
         system["zoneinfo"] = "tzdata"
-    missing = {package for name, package in system.items() if name not in programs}
+    missing = {package for name, package in system.items() if name not in programs or package in unfinished}
     for need in host_needs(config, roles):
         modules = [f"{need.python_module}-{python}"] if need.python_module else []
         signs = [*need.programs, *modules] or [f"package-{package}" for package in need.packages]
         if any(sign not in programs for sign in signs):
             missing.update(need.packages)
+        missing.update(package for package in need.packages if package in unfinished)
     return sorted(missing)
 
 
@@ -60,18 +63,7 @@ def uses_system_modules(config: ClusterConfig) -> bool:
 
 
 def install_script(packages: Collection[str]) -> str:
-    """Return the script that installs packages. It removes none.
-
-    A new machine's own update may hold the lock of the package lists, for which apt-get does not wait. An update fails if any source
-    does, such as the installation's DVD, so only the installation decides.
-    """
+    """Return the script that installs packages, without the services that moorings runs itself."""
     services = {need.service for need in possible_needs() if need.service and any(package in packages for package in need.packages)}
     masks = "".join(f"systemctl mask --quiet {shlex.quote(service)}.service\n" for service in sorted(services))
-    return f"""\
-{masks}deadline=$(($(date +%s) + {UPDATE_SECONDS}))
-until output=$({APT} update 2>&1); do
-  case $output in *"Could not get lock"*) test "$(date +%s)" -lt $deadline && sleep 1 && continue; esac
-  echo "$output" >&2; break
-done
-{APT} {KEEP_CONFIGURATION} install --yes --no-remove --no-install-recommends {shlex.join(packages)} >&2
-"""
+    return masks + apt.install_script(packages)
