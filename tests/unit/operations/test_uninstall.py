@@ -4,7 +4,7 @@ import pytest
 
 from moorings_core.config import installation, load_text
 from moorings_core.config.installation import Flags
-from moorings_core.operations.install import systemd_units
+from moorings_core.operations.install import networkd, systemd_units
 from moorings_core.operations.install.install_checks import InstallRefused
 from moorings_core.operations.uninstall import files, installed
 from moorings_core.operations.uninstall.stages import NotRemoved, Uninstallation
@@ -49,6 +49,17 @@ def test_a_server_goes_with_its_store_and_keys_and_nothing_else(host):
     uninstall(host)
     assert left(host) == ["data/audit/audit.log", "data/old.backup", "etc/etcd/own.conf", "etc/oidc-ca.crt"]
     assert uninstall(host) == []
+
+
+@pytest.mark.parametrize("has_networkd", [True, False])
+def test_settings_for_networkd_come_with_the_agent_and_go_with_the_units(host, monkeypatch, has_networkd):
+    monkeypatch.setattr(networkd, "STATE", host if has_networkd else host / "absent")
+    write(host, "networkd.conf.d/own.conf")
+    systemd_units.install("agent", ["moorings", "agent"])
+    assert ("networkd.conf.d/moorings.conf" in left(host)) == has_networkd
+    installation.unit_file("agent").unlink()
+    uninstall(host)
+    assert left(host) == ["networkd.conf.d/own.conf"]
 
 
 def test_the_plan_names_the_store_as_a_loss_and_deletes_nothing(host):

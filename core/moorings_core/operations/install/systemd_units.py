@@ -12,6 +12,8 @@ from moorings_core import atomic_files, programs
 from moorings_core.config import installation
 from moorings_core.ports.errors import MooringsError
 
+from . import networkd
+
 BOOTED = Path("/run/systemd/system")
 """Exists where systemd runs. Source: sd_booted(3)"""
 SYSTEMCTL_SECONDS = 700
@@ -98,8 +100,10 @@ def install(role: str, command: Sequence[str]) -> Restart:
     file = installation.unit_file(role)
     begin = datetime.now(UTC)
     atomic_files.write(file, unit(role, command).encode(), 0o644)
-    for scopes in SCOPES if role == "agent" else ():
-        atomic_files.write(file.parent / scopes / "moorings.conf", AGENT_FIRST.encode(), 0o644)
+    if role == "agent":
+        networkd.protect_routes()
+        for scopes in SCOPES:
+            atomic_files.write(file.parent / scopes / "moorings.conf", AGENT_FIRST.encode(), 0o644)
     for words in (("daemon-reload",), ("enable", file.name), ("restart", file.name)):
         systemctl(*words)
     return Restart(begin, datetime.now(UTC))

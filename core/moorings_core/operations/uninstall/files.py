@@ -12,7 +12,7 @@ from moorings_core import release
 from moorings_core.config import installation
 from moorings_core.kernel import mounts
 from moorings_core.kubelet import deep_directories, sandbox_seccomp
-from moorings_core.operations.install import join, systemd_units
+from moorings_core.operations.install import join, networkd, systemd_units
 from moorings_core.pki import file_set
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.ports.cleanup import Removal
@@ -98,7 +98,7 @@ def delete_server(installed: Installed, *, delete_data: bool) -> list[Removal]:
 def delete_units(installed: Installed) -> list[Removal]:
     """Return the deletions of the units. They come last, because they record where everything else is."""
     drop_ins = [installation.UNITS / scopes / "moorings.conf" for scopes in systemd_units.SCOPES]
-    return _deletions([*drop_ins, *map(installation.unit_file, installed.units)])
+    return _deletions([*drop_ins, networkd.drop_in(), *map(installation.unit_file, installed.units)])
 
 
 def remove_empty_directories(installed: Installed, *, had_agent: bool) -> None:
@@ -110,6 +110,7 @@ def remove_empty_directories(installed: Installed, *, had_agent: bool) -> None:
         *defaults,
         *(CNI_CACHE if had_agent else ()),
         *(installation.UNITS / scopes for scopes in systemd_units.SCOPES),
+        networkd.drop_in().parent,
     ):
         with suppress(OSError):
             directory.rmdir()
