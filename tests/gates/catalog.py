@@ -6,7 +6,7 @@ ON_LOOPBACK = f"""unshare --net sh -c 'ip link set lo up && exec "$@"' sh {PYTES
 EVERY_CRASH = f"env MOORINGS_EVERY_CRASH={{parts}} MOORINGS_TEST_OFFSET={{part}} {PYTEST} --timeout=3600"
 WITH_LIBVIRT = f"env MOORINGS_TEST_LIBVIRT=1 {PYTEST}"
 WITH_NODE_IMAGE = """sh -c '[ -e build/node-image/image.qcow2 ] || scripts/node-image.sh && exec "$@"' sh"""
-WITH_CLOUD_IMAGE = """sh -c '[ -e build/cloud-image/image.qcow2 ] || scripts/cloud-image.sh && exec "$@"' sh"""
+WITH_CLOUD_IMAGE = """sh -c '[ build/cloud-image/image.qcow2 -nt scripts/cloud-image.sh ] || scripts/cloud-image.sh && exec "$@"' sh"""
 SPECS = "python -m tests.conformance --part {part}/{parts}"
 FAULTS = "python -m tests.faults --part {part}/{parts}"
 FAULT_SAMPLES = 17

@@ -1,10 +1,12 @@
 """`moorings cluster create` and `delete` with a guest that boots, on a private libvirt daemon in a closed network namespace.
 
 The commands run in that namespace too, as they do for a user on the hypervisor. The image is a stand-in: see scripts/cloud-image.sh.
+The guest boots three times: its power is cut while dpkg installs containerd, and again when the cluster runs.
 """
 
 import json
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -13,7 +15,10 @@ import pytest
 import yaml
 
 from moorings_cloud.libvirt.machine_definition import default_template
+from moorings_cni import routes
+from moorings_core.component_helpers import probe_pods
 from moorings_core.operations.bundles.wheels import cache_directory
+from moorings_core.ports.provisioning import DEFAULT_USER
 from tests.own_libvirtd import Libvirtd, needed
 
 SECONDS = 1500
@@ -21,6 +26,9 @@ pytestmark = [pytest.mark.libvirt, pytest.mark.timeout(3 * SECONDS)]
 IMAGE = Path(__file__).parents[3] / "build" / "cloud-image"
 PROGRAMS = Path(sys.executable).parent
 MACHINE = "shop-main-1"
+ADDRESS = "192.168.77.2"
+DISTURB_APT = "/usr/local/sbin/disturb-apt"
+NOTES = "/var/lib/disturb-apt"
 CHECKS = ("nodes", "service", "dns", "loadbalancer")
 KERNEL_OPTIONS = "root=LABEL=root rw console=ttyS0 mitigations=off random.trust_cpu=on norandmaps"
 CHEAP_CPU = "<cpu mode='custom' check='none'><model>Westmere</model><feature policy='require' name='rdrand'/></cpu>"
@@ -38,7 +46,7 @@ class Hypervisor:
         libvirtd.connection.defineXML(template(folder / "console"))
         (folder / "vms.yaml").write_text(yaml.safe_dump(cluster_file(libvirtd.uri)))
 
-    def run(self, program, *words):
+    def run(self, program, *words, fails=False):
         """Return a command's output and its progress, which `pytest -s` shows as it comes."""
         variables = {"XDG_CONFIG_HOME": str(self.folder / "config"), "XDG_CACHE_HOME": str(cache_directory().parents[1])}
         command = ["ip", "netns", "exec", self.namespace, PROGRAMS / program, *words]
@@ -54,8 +62,15 @@ class Hypervisor:
             except BaseException:
                 process.kill()
                 raise
-        assert process.returncode == 0, f"{output.read_text()}\nThe guest's console:\n{self.console()[-3000:]}"
+        assert bool(process.returncode) == fails, f"{output.read_text()}\nThe guest's console:\n{self.console()[-3000:]}"
         return output.read_text(), progress
+
+    def in_guest(self, script: str) -> str:
+        """Run a script as root, with the keys that moorings has saved, and return its output."""
+        (key,) = (self.folder / "config").rglob("id_ed25519")
+        options = ["-F", os.devnull, "-i", key, f"-oUserKnownHostsFile={key.parent}/known_hosts/{MACHINE}", f"-oHostKeyAlias={MACHINE}"]
+        command = ["ip", "netns", "exec", self.namespace, "ssh", "-oBatchMode=yes", *options, f"{DEFAULT_USER}@{ADDRESS}", "sudo sh -e"]
+        return subprocess.check_output(command, input=script, text=True, timeout=SECONDS)
 
     def console(self):
         path = self.folder / "console"
@@ -80,8 +95,9 @@ def template(console):
 
 
 def cluster_file(uri):
-    images = {"runcmd": ["ctr --timeout 10m --connect-timeout 10m -n k8s.io images import /var/lib/images.tar"]}
-    machines = {"image": str(IMAGE / "image.qcow2"), "template": "template", "cloudConfig": images}
+    script = {"path": DISTURB_APT, "permissions": "0755", "content": Path(__file__).with_name("disturb_apt.sh").read_text()}
+    first_boot = {"package_update": True, "write_files": [script], "runcmd": [[DISTURB_APT, "start"]]}
+    machines = {"image": str(IMAGE / "image.qcow2"), "template": "template", "cloudConfig": first_boot}
     parameters = {"hypervisors": {"host-1": uri}, "machines": machines, "pools": ["192.168.77.200-192.168.77.220"]}
     return {
         "metadata": {"name": "shop"},
@@ -110,12 +126,49 @@ def hypervisor(tmp_path):
         subprocess.run(["ip", "netns", "delete", namespace], check=True)
 
 
+def assert_apt_was_disturbed(hypervisor: Hypervisor) -> None:
+    errors = hypervisor.in_guest(f"cat {NOTES}/errors")
+    refusals = re.findall(r"Could not get lock (\S+)\. It is held by process \d+ \((.+)\)", errors)
+    assert ("/var/lib/apt/lists/lock", "apt") in refusals
+    assert ("/var/lib/dpkg/lock-frontend", "unattended-upgr") in refusals
+    assert hypervisor.in_guest(f"cat {NOTES}/power-cut") == "unpacked"
+    assert " upgrade openssh-server:" in hypervisor.in_guest("cat /var/log/dpkg.log")
+    assert hypervisor.in_guest("dpkg --audit") == ""
+
+
+def assert_containers_are_confined_and_can_be_stopped(hypervisor: Hypervisor, kubeconfig: str) -> None:
+    """AppArmor also decides who may signal a container. This one ignores SIGTERM, so its end takes both signals."""
+
+    def kubectl(*words: str) -> str:
+        return hypervisor.run("kubectl", "--kubeconfig", kubeconfig, *words)[0]
+
+    script = "trap 'echo got SIGTERM' TERM; while true; do sleep 1000 & wait; done"
+    kubectl("run", "confined", f"--image={probe_pods.IMAGE}", "--restart=Never", "--command", "--", "sh", "-c", script)
+    kubectl("wait", "pod/confined", "--for=condition=Ready", "--timeout=5m")
+    assert kubectl("exec", "confined", "--", "cat", "/proc/1/attr/current") == "cri-containerd.apparmor.d (enforce)\n"
+    kubectl("patch", "pod/confined", "--patch", json.dumps({"spec": {"activeDeadlineSeconds": 1}}))
+    kubectl("wait", "pod/confined", "--for=jsonpath={.status.containerStatuses[0].state.terminated.exitCode}=137", "--timeout=5m")
+    assert "got SIGTERM" in kubectl("logs", "confined")
+    kubectl("delete", "pod/confined", "--timeout=5m")
+
+
+def assert_rules_survive_a_restart_of_networkd(hypervisor: Hypervisor) -> None:
+    """The agent may restore its own rule, so the test adds one that nothing restores."""
+    rules = hypervisor.in_guest("ip rule add from 192.0.2.1 lookup 99; ip rule")
+    assert f"{routes.PRIORITY}:" in rules
+    assert hypervisor.in_guest("systemctl restart systemd-networkd; /lib/systemd/systemd-networkd-wait-online; ip rule") == rules
+
+
 def test_a_cluster_is_created_on_a_new_machine_started_again_and_deleted(hypervisor):
     before = hypervisor.inventory()
     # Built outside the namespace, because pip downloads wheels if the tests' Python is not the guest's.
     platform = ["--python", "3.11", "--architecture", "x86_64", "--glibc", "2.36"]
     subprocess.run([PROGRAMS / "moorings", "cluster", "bundle", "bundle", "-f", "vms.yaml", *platform], cwd=hypervisor.folder, check=True)
     create = ["cluster", "create", "-f", "vms.yaml", "--bundle", "bundle", "--timeout", str(SECONDS)]
+
+    _, progress = hypervisor.run("moorings", *create, fails=True)
+    assert "the SSH connection was lost" in progress
+    assert not hypervisor.libvirtd.connection.lookupByName(MACHINE).isActive()
 
     output, progress = hypervisor.run("moorings", *create)
     assert [name for name in CHECKS if f"  {name}: ok" not in progress] == []
@@ -124,10 +177,13 @@ def test_a_cluster_is_created_on_a_new_machine_started_again_and_deleted(hypervi
     (node,) = json.loads(listing)["items"]
     assert node["metadata"]["name"] == MACHINE
     assert node["metadata"]["labels"]["moorings.dev/pool"] == "main"
-    assert {"type": "InternalIP", "address": "192.168.77.2"} in node["status"]["addresses"]
+    assert {"type": "InternalIP", "address": ADDRESS} in node["status"]["addresses"]
     assert {condition["type"]: condition["status"] for condition in node["status"]["conditions"]}["Ready"] == "True"
     created = hypervisor.inventory()
     assert (created["domains"], created["networks"]) == ([MACHINE, "template"], ["moorings-shop"])
+    assert_apt_was_disturbed(hypervisor)
+    assert_containers_are_confined_and_can_be_stopped(hypervisor, kubeconfig)
+    assert_rules_survive_a_restart_of_networkd(hypervisor)
 
     hypervisor.libvirtd.connection.lookupByName(MACHINE).destroy()  # a power cut
     output, progress = hypervisor.run("moorings", *create)
