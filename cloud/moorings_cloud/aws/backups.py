@@ -6,7 +6,7 @@ Source: Amazon S3 API Reference. PutObject stores a whole object of up to 5 GB o
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
@@ -18,7 +18,7 @@ from moorings_cloud import bucket_names
 from moorings_core.ports.cluster import BackupsConfig
 from moorings_core.ports.errors import MooringsError
 
-from .client import make_client
+from .client import Item, logged_call, make_client
 
 
 class S3Error(MooringsError):
@@ -36,31 +36,34 @@ class S3Target:
 
     def names(self) -> list[str]:
         """Return the names of the objects directly below the prefix."""
-        with self._calling() as client:
-            pages = client.get_paginator("list_objects_v2").paginate(Bucket=self._bucket, Prefix=self._prefix, Delimiter="/")
-            return [each["Key"].removeprefix(self._prefix) for page in pages for each in page.get("Contents", ())]
+        with self._calling() as call:
+            read_page = partial(call, "list_objects_v2", Prefix=self._prefix, Delimiter="/")
+            pages = [read_page()]
+            while pages[-1].get("IsTruncated"):
+                pages.append(read_page(ContinuationToken=pages[-1]["NextContinuationToken"]))
+        return [each["Key"].removeprefix(self._prefix) for page in pages for each in page.get("Contents", ())]
 
     def put(self, name: str, content: bytes) -> None:
         """Store an object."""
-        with self._calling() as client:
-            client.put_object(Bucket=self._bucket, Key=self._prefix + name, Body=content)
+        with self._calling() as call:
+            call("put_object", Key=self._prefix + name, Body=content)
 
     def get(self, name: str) -> bytes:
         """Read an object."""
-        with self._calling() as client:
-            return bytes(client.get_object(Bucket=self._bucket, Key=self._prefix + name)["Body"].read())
+        with self._calling() as call:
+            return bytes(call("get_object", Key=self._prefix + name)["Body"].read())
 
     def delete(self, name: str) -> None:
         """Delete an object."""
-        with self._calling() as client:
-            client.delete_object(Bucket=self._bucket, Key=self._prefix + name)
+        with self._calling() as call:
+            call("delete_object", Key=self._prefix + name)
 
     @contextmanager
-    def _calling(self) -> Iterator[Any]:
+    def _calling(self) -> Iterator[Callable[..., Item]]:
         client = self._client or self._connect()
         self._client = client
         try:
-            yield client
+            yield lambda operation, **parameters: logged_call(client, "s3", operation, {"Bucket": self._bucket, **parameters})
         except (BotoCoreError, ClientError) as error:
             if isinstance(error, NoCredentialsError):
                 self._client = None  # botocore looks for credentials only when it creates a client

@@ -103,9 +103,8 @@ class Api:
             token = following
 
     def _attempt(self, service: str, operation: str, parameters: Item) -> Item:
-        request = partial(getattr(self._client(service), operation), **parameters)
         try:
-            return cast("Item", call_log.logged(f"{service}.{operation}", request, _response))
+            return logged_call(self._client(service), service, operation, parameters)
         except NoCredentialsError:
             with self._lock:
                 self._clients.clear()  # botocore looks for credentials only when it creates a client
@@ -126,6 +125,11 @@ class Api:
             if service not in self._clients:
                 self._clients[service] = make_client(service, self.region, self._endpoint)
             return self._clients[service]
+
+
+def logged_call(client: Any, service: str, operation: str, parameters: Item) -> Item:
+    """Make one attempt with boto3's client, for the call log to see. Raises botocore's errors."""
+    return cast("Item", call_log.logged(f"{service}.{operation}", partial(getattr(client, operation), **parameters), _response))
 
 
 def make_client(service: str, region: str, endpoint: str) -> Any:
