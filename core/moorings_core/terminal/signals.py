@@ -11,6 +11,8 @@ from contextlib import contextmanager, redirect_stderr, suppress
 from types import FrameType
 from typing import NoReturn
 
+from moorings_core.polling import poll
+
 
 @contextmanager
 def ended_by_signals() -> Iterator[None]:
@@ -39,6 +41,11 @@ class Interruptions:
     def has_any(self) -> bool:
         """Whether a signal has arrived."""
         return self._count > 0
+
+    def arrives_within(self, seconds: float) -> bool:
+        """Wait for a further signal, and return whether one has arrived."""
+        count = self._count
+        return bool(poll(lambda: self._count > count, seconds, 0.1))
 
     @contextmanager
     def deferred(self, notice: str) -> Iterator[None]:

@@ -16,6 +16,7 @@ from moorings_core.operations.acceptance import cleanup, transcript, trial_file
 from moorings_core.operations.clusters.cluster_text import ClusterFile
 from moorings_core.operations.clusters.errors import Refused
 from moorings_core.ports.findings import Finding
+from moorings_core.terminal.signals import Interruptions
 from moorings_labs.bundled.cluster_files import by_name
 from tests.transcripts import Transcript
 
@@ -80,8 +81,7 @@ def test_expired_credentials_fail_the_deletion_with_advice(tmp_path, monkeypatch
     for name, value in credentials.items():
         monkeypatch.setenv(f"AWS_{name}", value)
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
-    monkeypatch.setattr(cleanup, "PAUSES", [0])
-    finding = cleanup.delete(trial(tmp_path, "aws", {"endpoint": "http://127.0.0.1:1"}), trial_file.new_uid())
+    finding = cleanup.delete(trial(tmp_path, "aws", {"endpoint": "http://127.0.0.1:1"}), trial_file.new_uid(), 0, Interruptions())
     assert finding.is_error
     assert "log in again" in finding.text
     assert "--delete-only" in finding.advice

@@ -3,24 +3,29 @@
 from __future__ import annotations
 
 import asyncio
-import time
+from functools import partial
 
+from moorings_core.backoff import Backoff
 from moorings_core.operations.clusters.cloud_deletion import CloudDeletion
 from moorings_core.operations.clusters.cloud_machines import CloudMachines
 from moorings_core.operations.clusters.cluster_text import ClusterFile
 from moorings_core.operations.clusters.errors import Refused, StepFailed, listing
-from moorings_core.operations.clusters.session import Options, Session, open_session
+from moorings_core.operations.clusters.session import Options, open_session
+from moorings_core.polling import Attempts
 from moorings_core.ports.buckets import PARAMETER, BucketUnavailable
 from moorings_core.ports.errors import reason_of
 from moorings_core.ports.findings import Finding
 from moorings_core.terminal.plans import Plan
 from moorings_core.terminal.progress import say
+from moorings_core.terminal.signals import Interruptions
+from moorings_core.threads import in_thread
 
 from .trial_file import is_trial
 
 STEP = "delete"
-PAUSES = (0, 5, 20)
-"""Seconds before each round. A request of the killed trial may take effect late, and a cloud's lists lag behind"""
+PAUSES = Backoff(5.0, 60.0)
+LAG_SECONDS = 5.0
+"""For a killed trial's last request to show in the lists. Source: EC2's guide, on eventual consistency"""
 ADVICE = "it may still cost money: correct this, and repeat the command with --delete-only"
 
 
@@ -50,24 +55,24 @@ def _bucket_owners(file: ClusterFile, cloud: CloudMachines) -> list[str]:
 async def plan(file: ClusterFile, uid: str) -> Plan:
     """Return what `delete` would delete. Raises MooringsError."""
     async with open_session(file, Options(dry_run=True), uid) as session:
-        return Plan(f"cluster {file.config.name}", await _deletion(session).plan())
+        assert session.cloud
+        deletion = CloudDeletion(session, session.cloud, delete_data=True)
+        deletion.has_cluster = True  # or it would turn to the data of other clusters with this name
+        return Plan(f"cluster {file.config.name}", await deletion.plan())
 
 
-def _deletion(session: Session) -> CloudDeletion:
-    assert session.cloud
-    deletion = CloudDeletion(session, session.cloud, delete_data=True)
-    deletion.has_cluster = True  # or it would turn to the data of other clusters with this name
-    return deletion
+def delete(file: ClusterFile, uid: str, seconds: float, interruptions: Interruptions) -> Finding:
+    """Delete the trial with a UID. The result is OK only if the cloud lists nothing of it afterwards.
 
-
-def delete(file: ClusterFile, uid: str) -> Finding:
-    """Delete the trial with a UID. The result is OK only if the cloud lists nothing of it afterwards."""
+    A failure is repeated for some seconds, in which the network may come back or the user may log in again.
+    """
     say(f"== {STEP}")
     problem = ""
-    for pause in PAUSES:
+    for attempt in Attempts(seconds, 0):
         if problem:
-            say(f"warning: {problem}; trying again in {pause} s")
-            time.sleep(pause)
+            say(f"warning: {problem}\ntrying again for up to {seconds:g} s in all; Ctrl-C during this pause gives up")
+            if interruptions.arrives_within(PAUSES.delay(attempt - 1)):
+                break
         try:
             asyncio.run(_delete_once(file, uid))
         except Exception as error:  # whatever it is, the user has to learn that machines may be left
@@ -78,12 +83,24 @@ def delete(file: ClusterFile, uid: str) -> Finding:
 
 
 async def _delete_once(file: ClusterFile, uid: str) -> None:
+    """What costs most goes first. Unlike `cluster delete`, it can leave the bucket to the end, whose name marks it as a trial's."""
     async with open_session(file, Options(), uid) as session:
-        assert session.cloud
-        deletion = _deletion(session)
-        await deletion.plan()
-        await deletion.run()
-        if deletion.left:
-            raise StepFailed(listing("the cloud still has", map(str, deletion.left)))
-        if uid in _bucket_owners(file, session.cloud):
-            raise StepFailed("the cloud still lists its bucket")
+        cloud = session.cloud
+        assert cloud
+        await cloud.delete("deleting machines", list(cloud.machines.values()))
+        session.files.remove()
+        say("deleting load balancers, disks, snapshots and the network, which waits for whatever still uses them")
+        await in_thread(partial(cloud.provisioner.destroy, delete_disks=True))
+        if cloud.buckets and uid in await in_thread(partial(_bucket_owners, file, cloud)):
+            await in_thread(cloud.buckets.delete)
+        await asyncio.sleep(LAG_SECONDS)
+        if left := await in_thread(partial(_remains, file, cloud)):
+            raise StepFailed(listing("the cloud still has", left))
+
+
+def _remains(file: ClusterFile, cloud: CloudMachines) -> list[str]:
+    left = [f"machine {machine.name}" for machine in cloud.provisioner.machines()]
+    left += map(str, cloud.provisioner.resources())
+    if cloud.uid in _bucket_owners(file, cloud):
+        left.append("its bucket")
+    return left

@@ -58,7 +58,7 @@ def run(source: ClusterFile, request: Request, interruptions: Interruptions) -> 
             if request.options.dry_run:
                 Review(dry_run=True).show(asyncio.run(cleanup.plan(file, leftovers[0])))
                 return []
-            deletion = _delete_all(file, leftovers, interruptions)
+            deletion = _delete_all(file, leftovers, request.options.timeout, interruptions)
             if deletion.is_error or request.deletes_only or interruptions.has_any():
                 return [deletion]
         elif request.deletes_only:
@@ -76,11 +76,11 @@ def run(source: ClusterFile, request: Request, interruptions: Interruptions) -> 
         return [*problems, *(step.finding for step in steps)]
 
 
-def _delete_all(file: ClusterFile, uids: list[str], interruptions: Interruptions) -> Finding:
+def _delete_all(file: ClusterFile, uids: list[str], seconds: float, interruptions: Interruptions) -> Finding:
     """Return the first failure, or else the last result."""
     with interruptions.deferred(NOTICE):
         for uid in uids:
-            deletion = cleanup.delete(file, uid)
+            deletion = cleanup.delete(file, uid, seconds, interruptions)
             if deletion.is_error:
                 break
     return deletion
@@ -103,7 +103,8 @@ def _try_and_delete(order: Order, interruptions: Interruptions) -> list[StepResu
             steps.append(StepResult.ending_now(Finding.failed(unfinished[0], reason), start))
     finally:
         start = time.time()
-        steps.append(StepResult.ending_now(cleanup.delete(order.file, order.uid), start))
+        deletion = cleanup.delete(order.file, order.uid, order.options.timeout, interruptions)
+        steps.append(StepResult.ending_now(deletion, start))
     return steps
 
 

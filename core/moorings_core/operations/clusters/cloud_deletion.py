@@ -32,7 +32,7 @@ class CloudDeletion:
         self._owners = [cloud.uid]
         """The UIDs whose resources, apart from buckets, this command is about"""
         self._unnamed: list[str] = []
-        self.left: list[CloudResource] = []
+        self._left: list[CloudResource] = []
         self._has_deleted = False
         self.has_cluster = cloud.exists
 
@@ -42,7 +42,7 @@ class CloudDeletion:
         if not (self.has_cluster or self._delete_data):
             return []
         steps = [PlanStep(f"machine {name}", machine.zone, Method.DELETE) for name, machine in sorted(self._cloud.machines.items())]
-        for resource in self.left:
+        for resource in self._left:
             is_kept = resource.kind in DATA_KINDS and not self._delete_data
             steps.append(PlanStep(f"{resource.kind} {resource.name}", resource.detail, Method.KEEP if is_kept else Method.DELETE))
         return [PlanStep("leftovers", "of an earlier deletion", Method.DELETE)] if self.has_cluster and not steps else steps
@@ -55,22 +55,22 @@ class CloudDeletion:
             await in_thread(self._delete_buckets)
             with step("load balancers, routes, firewall and network"):
                 await in_thread(partial(self._cloud.provisioner.destroy, delete_disks=self._delete_data))
-        elif self._delete_data and self.left:
+        elif self._delete_data and self._left:
             with step("deleting kept data"):
                 await in_thread(self._delete_kept)
         else:
             return
         self._has_deleted = True
-        self.left = await in_thread(self._resources)
+        self._left = await in_thread(self._resources)
 
     def outcome(self) -> str:
         """Return what is left. Raises StepFailed if that may be data which the user has asked to delete."""
         name = self._session.config.name
         if self._delete_data:
             self._require_no_data()
-        if self.left:
+        if self._left:
             heading = f"these resources of the cluster {self._cloud.uid if self.has_cluster else name} remain, and may still cost money"
-            lines = [listing(heading, map(str, self.left))]
+            lines = [listing(heading, map(str, self._left))]
         elif self._has_deleted:
             lines = ["nothing of the cluster is left in the cloud"]
         else:
@@ -82,7 +82,7 @@ class CloudDeletion:
         return "\n".join(lines)
 
     def _require_no_data(self) -> None:
-        if data := [str(resource) for resource in self.left if resource.kind in DATA_KINDS]:
+        if data := [str(resource) for resource in self._left if resource.kind in DATA_KINDS]:
             raise StepFailed(listing("the cloud still has this data: repeat this command", data))
         if self._unnamed:
             sweep = f"moorings cloud sweep --config {self._session.file.path} --cluster"
@@ -101,7 +101,7 @@ class CloudDeletion:
             kept = cloud.provisioner.kept_disks() if isinstance(cloud.provisioner, FindsKeptDisks) else KeptDisks()
             self._owners = [*kept.named, *(uid for uid in kept.unnamed if uid in self._buckets)]
             self._unnamed = [uid for uid in kept.unnamed if uid not in self._buckets]
-        self.left = self._resources()
+        self._left = self._resources()
 
     def _own_buckets(self) -> Mapping[str, str]:
         return {uid: url for uid, url in self._buckets.items() if uid == self._cloud.uid or not self.has_cluster}
