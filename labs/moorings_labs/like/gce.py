@@ -50,6 +50,7 @@ class Gce:
     def serve(self, on_change: Callable[[], object]) -> None:
         """Start to answer."""
         self.double.on_change = on_change
+        self.double.cloud.operations.answers_pending = True
         self.double.__enter__()
 
     def dump(self) -> bytes:

@@ -23,7 +23,13 @@ OPERATIONS = {
     },
     "gce": {
         "creator": ["instances.insert", "instances.stop", "instances.start", "GET /download/storage/v1/b/*/o/*", "snapshots.delete"],
-        "server": ["forwarding_rules.insert", "disks.resize", "instances.detach_disk", "POST /upload/storage/v1/b/*/o"],
+        "server": [
+            "forwarding_rules.insert",
+            "disks.resize",
+            "zone_operations.wait",
+            "instances.detach_disk",
+            "POST /upload/storage/v1/b/*/o",
+        ],
     },
 }
 PRIVATE = re.compile(r"shop|trial-|my-project|europe|eu-central|pvc-|arn:|@|\d+\.\d+\.\d+\.\d+|[0-9a-f]{8}")

@@ -50,6 +50,8 @@ class Operations:
     def __init__(self, store: Store, links: Links) -> None:
         self.seconds = 0.0
         self.wait_seconds = 120.0
+        self.answers_pending = False
+        """Whether clients have to wait even for an operation that has succeeded at once, as they do for all of Google's"""
         self.changed = threading.Condition(threading.RLock())
         self._store, self._links = store, links
         self._jobs: list[Job] = []
@@ -79,6 +81,8 @@ class Operations:
         self._jobs.append(Job(path, time.monotonic() + seconds, effect, undo, target, exclusive, error))
         first = dict(operation)
         self.settle()
+        if self.answers_pending and "error" not in operation:
+            return first
         return dict(operation) if operation["status"] == "DONE" else first
 
     def _document(self, call: Call, target: str) -> Json:
