@@ -61,9 +61,9 @@ def acceptance(
     from moorings_core.operations.clusters.cluster_text import ClusterFile
     from moorings_core.operations.clusters.session import Options
 
-    def confirm() -> None:
+    def confirm(question: str) -> None:
         if not yes:
-            _ask_for_consent()
+            _ask_for_consent(question)
 
     path = out or Path(f"moorings-acceptance-{datetime.now(UTC):%Y%m%d-%H%M%S}.json")
     request = Request(Options(timeout, dry_run, bundles, check_image=check_image), frozenset(skip), path, delete_only, confirm)
@@ -87,8 +87,8 @@ def _require_creatable(path: Path) -> None:
         raise click.UsageError(f"{path.parent.absolute()} is not a writable directory: choose another file with --out")
 
 
-def _ask_for_consent() -> None:
+def _ask_for_consent(question: str) -> None:
     if not is_at_terminal():
         raise click.UsageError("nothing was created: confirmation needs a terminal, so pass --yes")
-    if ask("Create this trial cluster? [y/N]").lower() not in ("y", "yes"):
+    if ask(f"{question} [y/N]").lower() not in ("y", "yes"):
         raise click.UsageError("nothing was created")

@@ -28,6 +28,13 @@ DEFAULT_USER = "moorings"
 """The user that is created on machines if the cluster file names none"""
 ACCOUNT_RESTRICTED = "the cloud has restricted this account"
 """Part of an error that only the vendor can cure. `moorings check` stops waiting for a Service that has it in a condition"""
+TRIAL_MARK = "acce97a9ce00"
+"""The end of every trial's UID. All resources carry the UID, so any workstation can tell them from a user's cluster of that name"""
+
+
+def is_trial(uid: str) -> bool:
+    """Whether a cluster was created by `moorings cloud acceptance`."""
+    return uid.endswith(TRIAL_MARK)
 
 
 class ZoneExhausted(MooringsError):

@@ -9,6 +9,7 @@ import yaml
 
 from moorings_cloud.allow_from import REHEARSAL
 from moorings_cloud.aws.permissions import policy
+from moorings_core.operations.acceptance.trial_file import new_uid
 from moorings_core.operations.clusters import creation
 from moorings_core.operations.clusters.cluster_text import ClusterFile
 from moorings_core.operations.clusters.errors import StepFailed
@@ -54,7 +55,7 @@ def gce():
         yield double
 
 
-def create(double, *, dry_run=True, output="text", machine_type="", parameters=None):
+def create(double, *, dry_run=True, output="text", machine_type="", parameters=None, uid=""):
     """Return what the command prints, having checked that it created nothing."""
     tree = yaml.safe_load(by_name()["aws" if isinstance(double, AwsDouble) else "gce"].read_text())
     tree["cloud"]["parameters"]["endpoint"] = double.url
@@ -65,7 +66,7 @@ def create(double, *, dry_run=True, output="text", machine_type="", parameters=N
     before = double.state()
     lines = []
     try:
-        asyncio.run(creation.create(file, Options(dry_run=dry_run), Review(dry_run, output, write=lines.append)))
+        asyncio.run(creation.create(file, Options(dry_run=dry_run), Review(dry_run, output, write=lines.append), uid=uid))
     finally:
         print(*lines, sep="\n")
         assert double.state() == before
@@ -147,3 +148,11 @@ def test_a_new_project_is_asked_again_once_its_apis_are_enabled():
             create(gce, dry_run=False)
     for obstacle in ("getGuestAttributes", "CPUS: 2 more", "CPUS_ALL_REGIONS: 2 more", "NETWORKS: 1 more"):
         assert obstacle in str(caught.value)
+
+
+def test_only_a_trial_needs_the_right_to_delete_its_machines(gce):
+    assert "permissions: ok" in create(gce, uid=new_uid())
+    gce.faults.denied = ("compute.instances.delete",)
+    assert "permissions: warning" in create(gce)
+    with pytest.raises(StepFailed, match=r"you lack compute\.instances\.delete"):
+        create(gce, uid=new_uid())

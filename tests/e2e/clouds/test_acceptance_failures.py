@@ -31,7 +31,8 @@ def test_a_failed_step_keeps_the_logs_and_later_steps_still_run(make_lab, tmp_pa
 def test_a_run_after_a_kill_deletes_the_leftovers_and_after_ctrl_c_its_own(make_lab, tmp_path, like):
     account = Account(make_lab, tmp_path, like)
     account.stopped(lambda: account.lab.cloud()["instances"], "KILL")
-    assert account.leftovers()
+    assert account.shell(COMMAND.removesuffix("--yes")).returncode == 2
+    assert account.lab.cloud()["instances"]
 
     done = account.stopped(lambda: any(MADE_BY_SERVER.search(name) for name in account.leftovers()), "INT")
     assert "an earlier run has left" in account.progress()

@@ -14,6 +14,7 @@ from moorings_cloud.gce.disk_types import boot_disk_type
 from moorings_cloud.gce.permissions import BUCKET, IDENTITY, permissions
 from moorings_core.ports.findings import Finding, Verdict
 from moorings_core.ports.machines import PoolConfig
+from moorings_core.ports.provisioning import is_trial
 
 from .blueprint import Blueprint
 from .instance_body import DEFAULT_TYPE, boot_disk_gib
@@ -30,6 +31,8 @@ FOR_MACHINES = (
     "compute.instances.setMetadata",
     "compute.instances.setTags",
 )
+FOR_TRIALS = tuple(f"compute.{kind}.delete" for kind in ("instances", "disks", "snapshots", "addresses", "forwardingRules"))
+"""Without these, a trial would leave something that is billed"""
 FOR_INFRASTRUCTURE = {
     "network": "compute.networks.create",
     "subnetwork": "compute.subnetworks.create",
@@ -90,6 +93,8 @@ class Account:
         if not lacking:
             return Finding(topic, "")
         essential = {*FOR_MACHINES, *(name for kind, name in FOR_INFRASTRUCTURE.items() if kind in self._missing)}
+        if is_trial(self._blueprint.uid):
+            essential.update(FOR_TRIALS)
         verdict = Verdict.FAILED if lacking & essential else Verdict.WARNING
         return Finding(topic, f"on the project {self._api.project} you lack {', '.join(sorted(lacking))}; {ROLE_ADVICE}", verdict=verdict)
 

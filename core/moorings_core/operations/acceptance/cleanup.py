@@ -15,12 +15,11 @@ from moorings_core.polling import Attempts
 from moorings_core.ports.buckets import PARAMETER, BucketUnavailable
 from moorings_core.ports.errors import reason_of
 from moorings_core.ports.findings import Finding
+from moorings_core.ports.provisioning import is_trial
 from moorings_core.terminal.plans import Plan
 from moorings_core.terminal.progress import say
 from moorings_core.terminal.signals import Interruptions
 from moorings_core.threads import in_thread
-
-from .trial_file import is_trial
 
 STEP = "delete"
 PAUSES = Backoff(5.0, 60.0)

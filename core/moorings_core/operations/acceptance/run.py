@@ -29,13 +29,13 @@ NOTICE = "interrupted: the trial cluster is being deleted. If you kill this comm
 
 @dataclass(frozen=True, slots=True)
 class Request:
-    """The command's options. confirm: returns if the user accepts the bill, and raises otherwise."""
+    """The command's options. confirm: returns if the user answers a question with yes, and raises otherwise."""
 
     options: Options
     skipped: frozenset[str]
     transcript: Path
     deletes_only: bool
-    confirm: Callable[[], None]
+    confirm: Callable[[str], None]
 
     @property
     def report(self) -> Path:
@@ -58,6 +58,8 @@ def run(source: ClusterFile, request: Request, interruptions: Interruptions) -> 
             if request.options.dry_run:
                 Review(dry_run=True).show(asyncio.run(cleanup.plan(file, leftovers[0])))
                 return []
+            if not request.deletes_only:
+                request.confirm("Delete it? Answer no if a colleague may be running this command with the same metadata.name.")
             deletion = _delete_all(file, leftovers, request.options.timeout, interruptions)
             if deletion.is_error or request.deletes_only or interruptions.has_any():
                 return [deletion]
@@ -65,12 +67,13 @@ def run(source: ClusterFile, request: Request, interruptions: Interruptions) -> 
             return [Finding(cleanup.STEP, f"this account and region have no cluster {name}")]
 
         file = trial_file.write(source, directory, request.skipped, cloud.provisioner.default_zones()[0])
-        _show_bill(file, request.options)
+        uid = trial_file.new_uid()
+        _show_bill(file, request.options, uid)
         if request.options.dry_run:
             return []
-        request.confirm()
+        request.confirm("Create this trial cluster?")
         with interruptions.deferred(NOTICE):
-            order = Order(file, request.options, trial_file.new_uid(), request.skipped, directory, request.report)
+            order = Order(file, request.options, uid, request.skipped, directory, request.report)
             steps = _try_and_delete(order, interruptions)
             problems = _write_transcript(request.transcript, order, start, steps)
         return [*problems, *(step.finding for step in steps)]
@@ -86,9 +89,9 @@ def _delete_all(file: ClusterFile, uids: list[str], seconds: float, interruption
     return deletion
 
 
-def _show_bill(file: ClusterFile, options: Options) -> None:
+def _show_bill(file: ClusterFile, options: Options, uid: str) -> None:
     review = Review(dry_run=True) if options.dry_run else Review(dry_run=True, write=say)
-    asyncio.run(creation.create(file, replace(options, dry_run=True), review))
+    asyncio.run(creation.create(file, replace(options, dry_run=True), review, uid=uid))
 
 
 def _try_and_delete(order: Order, interruptions: Interruptions) -> list[StepResult]:

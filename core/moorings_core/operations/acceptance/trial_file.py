@@ -17,10 +17,8 @@ from moorings_core.ports import buckets
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.machines import NODE, SERVER
 from moorings_core.ports.objects import Object
-from moorings_core.ports.provisioning import SupportsTrials, TrialRules
+from moorings_core.ports.provisioning import TRIAL_MARK, SupportsTrials, TrialRules
 
-UID_MARK = "acce97a9ce00"
-"""The end of every trial's UID. All resources carry the UID, so any workstation can tell them from a user's cluster of that name"""
 PLAIN_CLASS = "plain"
 ENCRYPTED_CLASS = "encrypted"
 BACKUP_INTERVAL = "30s"
@@ -35,12 +33,7 @@ def trial_name(cluster: str) -> str:
 def new_uid() -> str:
     """Return a UID for a trial."""
     random_part, _, _ = str(uuid.uuid4()).rpartition("-")
-    return f"{random_part}-{UID_MARK}"
-
-
-def is_trial(uid: str) -> bool:
-    """Whether a UID comes from `new_uid`."""
-    return uid.endswith(UID_MARK)
+    return f"{random_part}-{TRIAL_MARK}"
 
 
 def write(source: ClusterFile, directory: Path, skipped: Collection[str], default_zone: str = "") -> ClusterFile:
