@@ -9,7 +9,7 @@ from moorings_core.api.cache.collection import Change
 from moorings_core.api.cache.watch_cache import WatchCache
 from moorings_core.api.name_generator import generate_name
 from moorings_core.component_helpers.pod_references import secrets
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, is_deleting
 
 from .attributes import Attributes
 from .plugin import ClusterView, PluginStep
@@ -32,7 +32,8 @@ async def wait_for_default(cache: WatchCache, namespace: str, pod: Object) -> No
         return
     if (spec.get("serviceAccountName") or DEFAULT) != DEFAULT or MIRROR in (metadata.get("annotations") or ()):
         return
-    if cache.collection("", "namespaces").get(Key("", namespace)) is None:
+    home = cache.collection("", "namespaces").get(Key("", namespace))
+    if home is None or is_deleting(home.object):  # no account will come, and NamespaceLifecycle refuses the pod
         return
     made = asyncio.Event()
 

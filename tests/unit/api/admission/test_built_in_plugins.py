@@ -165,6 +165,14 @@ async def test_a_claim_expands_only_if_bound_and_allowed_by_its_class(api):
     assert (await api.patch(PERSISTENT_VOLUME_CLAIMS, "growing", more))["spec"]["resources"]["requests"]["storage"] == "2Gi"
 
 
+async def test_a_pod_waits_for_no_account_in_a_terminating_namespace(api, monkeypatch):
+    monkeypatch.setattr("moorings_core.api.admission.service_account.PATIENCE_SECONDS", 3600)
+    await api.create(NAMESPACES, "ending")
+    await api.core.writer.delete(api.core.kind(NAMESPACES), Key("", "ending"), Context())
+    with pytest.raises(Forbidden, match="being terminated"):
+        await asyncio.wait_for(api.pod("p", "ending"), 10)
+
+
 async def test_objects_cannot_be_created_in_missing_or_terminating_namespaces(api):
     with pytest.raises(NotFound, match='namespaces "absent" not found'):
         await api.pod("p", "absent")
