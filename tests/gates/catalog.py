@@ -128,11 +128,11 @@ OWN = (
 
 _TURNS = (
     """e2e/netlab e2e/api e2e/clusters e2e/upgrades netns/others ceph/drivers ceph/labs install/all samples/faults samples/upgrades
-    e2e/network-matrix""",
+    e2e/network-matrix e2e/explore""",
     """unit/all e2e/lab e2e/hosts e2e/check e2e/moves e2e/clients e2e/others e2e/tutorials contracts/store
     e2e/egress e2e/recovery samples/move-crashes samples/swap-crashes""",
     """e2e/swaps e2e/backups e2e/storage e2e/cli clouds/labs netns/cni contracts/cloud contracts/gateway contracts/storage contracts/node
-    e2e/rootless e2e/explore e2e/monitoring samples/cloud-crashes""",
+    e2e/rootless e2e/monitoring samples/cloud-crashes""",
 )
 TURNS = [[suite for suite in OWN if str(suite) in names.split()] for names in _TURNS]
 """CI's rotation, in thirds of about the same time. Computed thirds would change with every new test, and could skip a suite."""
