@@ -24,6 +24,7 @@ ELSEWHERE = (
     *("apply", "cluster create", "cluster upgrade", "cluster delete", "cluster restore", "cloud apply", "cloud sweep"),
     *(f"swap {port}" for port in ("cloud", "dns", "gateway", "network", "services", "storage", "store")),
     *(f"volume {verb}" for verb in ("move", "back", "cancel", "delete-backup")),
+    "cloud acceptance",
     *("access revoke", "ca rotate", "ca finish", "install agent", "uninstall", "cni serve", "proxy", "wireguard rotate-key"),
 )
 """They need a cloud, a host, a backend or a volume of their own, and are left to the suites that have one"""

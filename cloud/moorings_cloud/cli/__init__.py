@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from moorings_core.cli.cloud_acceptance import acceptance
 from moorings_core.cli.cluster_options import CONTEXT, LAB_ARGUMENT, LAB_OPTION, USER_KUBECONFIG, ChosenCluster, Default, take_cluster
 from moorings_core.cli.cluster_options import choosing_cluster as choosing_cluster
 from moorings_core.cli.options import DRY_RUN, STATUS_ADDRESS, TABLE_OUTPUT
+from moorings_core.entry_points import entry_points
 from moorings_core.terminal.plan_review import announce
 
 if TYPE_CHECKING:
@@ -53,7 +53,8 @@ def cloud() -> None:
     """Show and change the cluster's cloud resources: load balancers, routes, quotas and orphaned resources."""
 
 
-cloud.add_command(acceptance)
+for _entry in entry_points("moorings.subcommand.cloud"):
+    cloud.add_command(_entry.load())
 
 
 @cloud.command()

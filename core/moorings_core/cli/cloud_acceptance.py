@@ -17,16 +17,21 @@ from moorings_core.terminal.signals import Interruptions, UnfailingOutput, ended
 
 from .cluster_lifecycle import BUNDLES, CHECK_IMAGE, FILE, NEW_FILE
 from .option_types import WholeSeconds
-from .options import DRY_RUN
+from .options import DRY_RUN, TEXT_OUTPUT
 from .plan_options import YES
 
-LAYOUT = Layout(("{area}", "{verdict}", "{text}"), heading=("STEP", "RESULT", "DETAIL"))
+LAYOUT = Layout(
+    columns=("{area}", "{verdict}", "{text}"),
+    keys={"name": "area", "result": "verdict", "detail": "text", "failures": "failures", "advice": "advice"},
+    heading=("STEP", "RESULT", "DETAIL"),
+)
 INTERRUPTED = 130
 
 
 @click.command()
 @FILE
 @DRY_RUN
+@TEXT_OUTPUT
 @YES
 @click.option("--skip", multiple=True, type=click.Choice(OPTIONAL_STEPS), help="leave out this step; repeatable")
 @click.option("--out", type=NEW_FILE, help="the transcript to create; default: moorings-acceptance-TIME.json")
@@ -43,6 +48,7 @@ INTERRUPTED = 130
 def acceptance(
     file: Path,
     dry_run: bool,
+    output: str,
     yes: bool,
     skip: tuple[str, ...],
     out: Path | None,
@@ -66,7 +72,7 @@ def acceptance(
             _ask_for_consent(question)
 
     path = out or Path(f"moorings-acceptance-{datetime.now(UTC):%Y%m%d-%H%M%S}.json")
-    request = Request(Options(timeout, dry_run, bundles, check_image=check_image), frozenset(skip), path, delete_only, confirm)
+    request = Request(Options(timeout, dry_run, bundles, check_image=check_image), frozenset(skip), path, delete_only, confirm, output)
     if not (dry_run or delete_only):
         _require_creatable(request.transcript)
         _require_creatable(request.report)
@@ -75,7 +81,7 @@ def acceptance(
         findings = run(ClusterFile.load(file), request, interruptions)
     if findings:
         with redirect_stdout(UnfailingOutput(sys.stdout.fileno())):  # Ctrl-C also ends `tee`
-            LAYOUT.show(findings)
+            LAYOUT.show(findings, output)
         is_deleted = not findings[-1].is_error
         raise SystemExit(INTERRUPTED if interruptions.has_any() and is_deleted else exit_code(findings))
 

@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from tests.dry_runs import plan_of
 from tests.e2e.recovery.sites import PATIENCE
 
 from .trial_account import COMMAND, Account
@@ -45,6 +46,8 @@ def test_a_run_after_a_kill_deletes_the_leftovers_and_after_ctrl_c_its_own(make_
 
 def test_a_bucket_that_cannot_be_listed_fails_the_deletion_and_is_deleted_later(make_lab, tmp_path):
     account = Account(make_lab, tmp_path, "aws")
+    assert plan_of(account.shell(f"{COMMAND} --dry-run -o json").stdout)["steps"]
+    assert account.leftovers() == set()
     account.stopped(lambda: account.lab.cloud()["instances"], "KILL")
     assert "machine trial-" in account.shell(f"{COMMAND} --delete-only --dry-run").stdout
     with account.lab.fault("deny", "s3:ListAllMyBuckets"):

@@ -36,6 +36,7 @@ class Request:
     transcript: Path
     deletes_only: bool
     confirm: Callable[[str], None]
+    output: str
 
     @property
     def report(self) -> Path:
@@ -56,7 +57,7 @@ def run(source: ClusterFile, request: Request, interruptions: Interruptions) -> 
         if leftovers := cleanup.leftovers(file, cloud):
             say(f"an earlier run has left the cluster {name}, which has to be deleted before the account is checked")
             if request.options.dry_run:
-                Review(dry_run=True).show(asyncio.run(cleanup.plan(file, leftovers[0])))
+                Review(dry_run=True, output=request.output).show(asyncio.run(cleanup.plan(file, leftovers[0])))
                 return []
             if not request.deletes_only:
                 request.confirm("Delete it? Answer no if a colleague may be running this command with the same metadata.name.")
@@ -68,7 +69,7 @@ def run(source: ClusterFile, request: Request, interruptions: Interruptions) -> 
 
         file = trial_file.write(source, directory, request.skipped, cloud.provisioner.default_zones()[0])
         uid = trial_file.new_uid()
-        _show_bill(file, request.options, uid)
+        _show_bill(file, request, uid)
         if request.options.dry_run:
             return []
         request.confirm("Create this trial cluster?")
@@ -89,8 +90,9 @@ def _delete_all(file: ClusterFile, uids: list[str], seconds: float, interruption
     return deletion
 
 
-def _show_bill(file: ClusterFile, options: Options, uid: str) -> None:
-    review = Review(dry_run=True) if options.dry_run else Review(dry_run=True, write=say)
+def _show_bill(file: ClusterFile, request: Request, uid: str) -> None:
+    options = request.options
+    review = Review(dry_run=True, output=request.output) if options.dry_run else Review(dry_run=True, write=say)
     asyncio.run(creation.create(file, replace(options, dry_run=True), review, uid=uid))
 
 
