@@ -24,7 +24,7 @@ from moorings_core.threads import in_thread
 STEP = "delete"
 PAUSES = Backoff(5.0, 60.0)
 LAG_SECONDS = 5.0
-"""For a killed trial's last request to show in the lists. Source: EC2's guide, on eventual consistency"""
+"""For a killed trial's last request to show in the lists. An estimate, which no real account has confirmed"""
 ADVICE = "it may still cost money: correct this, and repeat the command with --delete-only"
 
 
@@ -68,7 +68,7 @@ def delete(file: ClusterFile, uid: str, seconds: float, interruptions: Interrupt
     say(f"== {STEP}")
     problem = ""
     for attempt in Attempts(seconds, 0):
-        if problem:
+        if attempt > 1:
             say(f"warning: {problem}\ntrying again for up to {seconds:g} s in all; Ctrl-C during this pause gives up")
             if interruptions.arrives_within(PAUSES.delay(attempt - 1)):
                 break
