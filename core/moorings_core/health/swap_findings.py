@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from moorings_core.ports.findings import Finding
 from moorings_core.ports.objects import name_of
-from moorings_core.swaps.backend_swap import Phase, last_effective, phase_of, section_of, status_of
+from moorings_core.swaps.backend_swap import Phase, last_begun, last_effective, phase_of, status_of
 
 from .snapshot import Snapshot
 
@@ -22,11 +22,8 @@ def failed_swaps(snapshot: Snapshot) -> list[Finding]:
 
 def rolled_back_swaps(snapshot: Snapshot) -> list[Finding]:
     """Return a remark for each section whose last swap was undone. The cluster works as before, so that is no problem."""
-    begun = [swap for swap in snapshot.swaps if not swap["spec"].get("dryRun") and phase_of(swap) is not Phase.REFUSED]
-    begun.sort(key=lambda swap: status_of(swap).get("position", float("inf")))
-    last = {section_of(swap["spec"]): swap for swap in begun}
     return [
         Finding("swaps", f"{section}: backendswap/{name_of(swap)} was rolled back: {status_of(swap).get('message', '')}")
-        for section, swap in last.items()
+        for section, swap in last_begun(snapshot.swaps).items()
         if phase_of(swap) is Phase.ROLLED_BACK
     ]

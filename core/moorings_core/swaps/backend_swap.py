@@ -121,9 +121,14 @@ def section_of(spec: Spec) -> Section:
 
 def last_effective(swaps: Iterable[Object]) -> dict[Section, Object]:
     """Return each section's last swap that has changed it, or may still do so."""
-    effective = [swap for swap in swaps if not swap["spec"].get("dryRun") and phase_of(swap) not in (Phase.REFUSED, Phase.ROLLED_BACK)]
-    effective.sort(key=lambda swap: status_of(swap).get("position", float("inf")))
-    return {section_of(swap["spec"]): swap for swap in effective}
+    return last_begun(swap for swap in swaps if phase_of(swap) is not Phase.ROLLED_BACK)
+
+
+def last_begun(swaps: Iterable[Object]) -> dict[Section, Object]:
+    """Return each section's last swap that is neither a dry run nor refused."""
+    begun = [swap for swap in swaps if not swap["spec"].get("dryRun") and phase_of(swap) is not Phase.REFUSED]
+    begun.sort(key=lambda swap: status_of(swap).get("position", float("inf")))
+    return {section_of(swap["spec"]): swap for swap in begun}
 
 
 def waivers_of(spec: Spec) -> frozenset[Waiver]:

@@ -6,7 +6,7 @@ import io
 import os
 import signal
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, redirect_stderr, suppress
 from types import FrameType
 from typing import NoReturn
@@ -17,8 +17,14 @@ from moorings_core.polling import poll
 @contextmanager
 def ended_by_signals() -> Iterator[None]:
     """Treat SIGTERM and SIGHUP as SIGINT, which asyncio turns into a cancellation: `timeout`, CI systems and closed terminals send them."""
-    wanted = [number for number in (signal.SIGTERM, signal.SIGHUP) if signal.getsignal(number) != signal.SIG_IGN]  # nohup ignores one
-    known = {number: signal.signal(number, _interrupt) for number in wanted}
+    with _handled_by(_interrupt, signal.SIGTERM, signal.SIGHUP):
+        yield
+
+
+@contextmanager
+def _handled_by(replacement: Callable[[int, FrameType | None], None], *numbers: signal.Signals) -> Iterator[None]:
+    wanted = [number for number in numbers if signal.getsignal(number) != signal.SIG_IGN]  # nohup ignores one
+    known = {number: signal.signal(number, replacement) for number in wanted}
     try:
         yield
     finally:
@@ -56,14 +62,8 @@ class Interruptions:
             self._count += 1
             output.write(f"{notice}\n")
 
-        wanted = [number for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP) if signal.getsignal(number) != signal.SIG_IGN]
-        known = {number: signal.signal(number, note) for number in wanted}
-        try:
-            with redirect_stderr(output):
-                yield
-        finally:
-            for number, handler in known.items():
-                signal.signal(number, handler)
+        with _handled_by(note, signal.SIGINT, signal.SIGTERM, signal.SIGHUP), redirect_stderr(output):
+            yield
 
 
 class UnfailingOutput(io.StringIO):

@@ -90,7 +90,7 @@ async def _check_network(context: Context, nodes: Sequence[survey.Node], chosen:
     try:
         started = await _result("nodes", _start_probes(context, nodes, chosen))
         if len(context.probes) < 2:
-            return [started, *(Finding(name, "fewer than two probe pods run", verdict=Verdict.SKIPPED) for name in names)]
+            return [started, *(Finding.skipped(name, "fewer than two probe pods run") for name in names)]
         return [started, *await together(_result(name, checks[name](context)) for name in names)]
     finally:
         for task in guarded:
@@ -134,7 +134,7 @@ async def _check_storage(context: Context, classes: Sequence[Object], chosen: Se
     if "volume" not in context.settings.checks:
         return []
     if not classes:
-        return [Finding("volume", "the cluster has no StorageClass", verdict=Verdict.SKIPPED)]
+        return [Finding.skipped("volume", "the cluster has no StorageClass")]
     with_free_volumes = asyncio.ensure_future(volumes.classes_with_free_volumes(context.client))
 
     async def check(number: int, storage_class: Object) -> str:
