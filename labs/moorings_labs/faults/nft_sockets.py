@@ -25,10 +25,9 @@ class Sockets:
         self.text = libnftables.Commands(netns)
 
     def close(self) -> None:
-        """Close both. The first does the waiting; libnftables frees a cache that all its contexts share."""
+        """Close both. The first does the waiting, because closing the second holds up all calls of libnftables."""
         self.messages.close()
-        with _lock:
-            self.text.close()
+        self.text.close()
 
 
 _lock = threading.RLock()

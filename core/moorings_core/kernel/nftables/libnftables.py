@@ -11,8 +11,11 @@ from functools import cache
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.errors import MooringsError
 
-_parser = threading.Lock()
-"""The flex/bison parser of libnftables keeps process-global state: one call at a time."""
+_global_state = threading.Lock()
+"""All contexts share the parser's state and a cache of links, which freeing any context frees too: one call at a time.
+
+Source: nftables' src/iface.c, and nft_ctx_free in src/libnftables.c.
+"""
 
 
 class NftablesError(MooringsError):
@@ -60,13 +63,14 @@ class Commands:
         with self._lock:
             context, self._context = self._context, 0
             if context:
-                _library().nft_ctx_free(context)
+                with _global_state:
+                    _library().nft_ctx_free(context)
 
 
 def _open() -> int:
     """Return a context: it holds the netlink socket, which belongs to the namespace that this is called in. Raises NftablesError."""
     library = _library()
-    with _parser:
+    with _global_state:
         context: int | None = library.nft_ctx_new(0)
     if not context:
         raise NftablesError("libnftables gave no context")
@@ -77,7 +81,7 @@ def _open() -> int:
 
 def _run(context: int, text: str) -> str:
     library = _library()
-    with _parser:
+    with _global_state:
         failed = library.nft_run_cmd_from_buffer(context, text.encode())
         output = library.nft_ctx_get_output_buffer(context) or b""
         error = library.nft_ctx_get_error_buffer(context) or b""
