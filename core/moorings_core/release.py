@@ -18,6 +18,7 @@ FIRST_VERSION = "0.1.0"
 SECOND_VERSION = "0.2.0"
 THIRD_VERSION = "0.3.0"
 """Its servers and agents report SECOND_VERSION, and are recognized by what else they report"""
+FOURTH_VERSION = "0.4.0"
 CLUSTER_FORMATS = dict.fromkeys(("sqlite", "etcd", "backup", "pki", "cni", "csi", "dra", "gateway"), 1)
 """What servers and agents store"""
 LAB_FORMATS = {"lab": 2}

@@ -34,6 +34,7 @@ def actions(running, text=PLAIN, store="sqlite", **usage):
         ({"ingresses": ["shop/web"]}, "consent: shop/web"),
         ({"restricted_services": ["shop/web"]}, "not served: shop/web"),
         ({"egress_namespaces": ["shop"]}, "UDP 7949"),
+        ({"backup_repositories": ["shop/default"]}, "may be corrupt: shop/default"),
         ({"backup_schedules": ["shop/nightly"]}, "`live`: shop/nightly"),
         ({"idle_autoscalers": ["shop/web"]}, "begin to scale: shop/web"),
         ({"is_lab": True, "text": "network: {backend: vxlan}"}, "lab.egress: closed"),

@@ -32,6 +32,7 @@ class Usage:
     restricted_services: Sequence[str] = ()
     """with source ranges or external IPs"""
     egress_namespaces: Sequence[str] = ()
+    backup_repositories: Sequence[str] = ()
     backup_schedules: Sequence[str] = ()
     """those that do not ask for live backups"""
     policies: PolicyUsage = field(default_factory=PolicyUsage)
@@ -43,7 +44,7 @@ def required_actions(running: Collection[str], usage: Usage) -> Iterator[Finding
     by_version = {
         release.SECOND_VERSION: _for_second_release,
         release.THIRD_VERSION: _for_third_release,
-        release.VERSION: _for_fourth_release,
+        release.FOURTH_VERSION: _for_fourth_release,
     }
     for version, actions in by_version.items():
         if any(is_earlier(each, version) for each in running):
@@ -83,6 +84,8 @@ def _for_third_release(usage: Usage) -> Iterator[str]:
 
 
 def _for_fourth_release(usage: Usage) -> Iterator[str]:
+    if usage.backup_repositories:
+        yield f"back up volumes again after the upgrade, since those read while in use may be corrupt: {some(usage.backup_repositories)}"
     if usage.backup_schedules:
         yield f"review the BackupSchedules, which pause pods without a snapshot unless they set `live`: {some(usage.backup_schedules)}"
     if usage.config.gateway.backend != "none":

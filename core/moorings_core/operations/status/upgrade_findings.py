@@ -105,5 +105,5 @@ def steps(servers: Sequence[Object], nodes: Sequence[Object], *, is_lab: bool = 
         return
     yield Finding("steps", "read CHANGELOG.md, then: moorings backup FILE")
     for role, names in hosts.items():
-        if names:
-            yield Finding("steps", f"one at a time on {some(names)}: install the package, systemctl restart moorings-{role}")
+        if names:  # a plain restart would keep the earlier release's unit and settings of the host
+            yield Finding("steps", f"one at a time on {some(names)}: install the package, then run: moorings install {role}")

@@ -10,6 +10,7 @@ from moorings_core.api.identity_lease import list_live_leases
 from moorings_core.client.http import HttpClient
 from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import (
+    BACKUP_REPOSITORIES,
     BACKUP_SCHEDULES,
     CLUSTER_NETWORK_POLICIES,
     CONFIG_MAPS,
@@ -122,6 +123,7 @@ async def _usage(client: Client, config: ClusterConfig, text: str, data: Path, n
         ingresses=_names(await _served(client, INGRESSES)),
         restricted_services=_names(service for service in services if requested_ranges(service) or service["spec"].get("externalIPs")),
         egress_namespaces=_names(namespace for namespace in namespaces if _has_annotation(namespace, EGRESS_ADDRESSES)),
+        backup_repositories=_names(await _served(client, BACKUP_REPOSITORIES)),
         backup_schedules=_names(schedule for schedule in await _served(client, BACKUP_SCHEDULES) if not schedule["spec"].get("live")),
         policies=policy_usage,
         idle_autoscalers=_names(each for each in autoscalers if condition_status(each, "ScalingActive") != "True"),
