@@ -19,6 +19,7 @@ from moorings_core.terminal.signals import ended_by_signals
 from .lab_argument import with_lab_argument
 
 if TYPE_CHECKING:
+    from moorings_core.ports.cluster import PublishedPort
     from moorings_labs.lab import Lab
     from moorings_labs.platform_record import Like
 
@@ -81,7 +82,7 @@ def up(
     with suppress(entry.Unavailable):  # reported below, after any mistakes in the arguments
         entry.join()
     _start_network_builder()
-    from moorings_core.config import published_ports, read
+    from moorings_core.config import read
     from moorings_core.config.lab_manifests import with_absolute_manifests
     from moorings_labs import layout
     from moorings_labs.host import doctor
@@ -89,10 +90,7 @@ def up(
 
     from . import lab_argument, like_options
 
-    try:
-        publish = [published_ports.parse(port) for port in ports]
-    except ValueError as error:
-        raise click.UsageError(f"--port: {error}") from error
+    publish = _published(ports)
     if file is None:
         _refuse_file_as_name(click.get_current_context().params.get("lab") or "")
     text = read(file) if file else ""
@@ -134,6 +132,15 @@ def up(
     if lab.platform:
         like_options.say_how_to_use(lab, file)
     gc.freeze()  # the process is about to end, and its last collections would visit every imported object
+
+
+def _published(ports: tuple[str, ...]) -> list[PublishedPort]:
+    from moorings_core.config import published_ports
+
+    try:
+        return [published_ports.parse(port) for port in ports]
+    except ValueError as error:
+        raise click.UsageError(f"--port: {error}") from error
 
 
 def _refuse_file_as_name(word: str) -> None:
