@@ -64,7 +64,9 @@ def main() -> None:
     if options.quick:
         wanted += _sample(options.sample)
     programs.build(programs.additional(wanted))
-    ended = _run(wanted, options)
+    results = RESULTS / f"{listed.stem}-{options.part.number}"
+    print(f"the log and the reports are in {results}", flush=True)
+    ended = _run(wanted, options, results)
     print("\n".join(told(ended, slowest=options.slowest)))
     if options.record:
         passed = {name: outcome.seconds for name, outcome in ended.items() if outcome.passed}
@@ -125,14 +127,14 @@ def told(ended: Mapping[str, Outcome], *, slowest: int = 0) -> list[str]:
     ]
 
 
-def _run(wanted: Sequence[str], options: argparse.Namespace) -> dict[str, Outcome]:
+def _run(wanted: Sequence[str], options: argparse.Namespace, results: Path) -> dict[str, Outcome]:
     """Run specs on the lab that is up, or on one lab after another that they ask for."""
     if options.lab:
-        return _on(Cluster(options.lab), wanted, options, RESULTS)
+        return _on(Cluster(options.lab), wanted, options, results)
     ended: dict[str, Outcome] = {}
     for file in dict.fromkeys(map(lab_of, wanted)):
         specs = [name for name in wanted if lab_of(name) == file]
-        ended |= _on_new(file, specs, options, RESULTS if file == LAB else RESULTS / file.stem)
+        ended |= _on_new(file, specs, options, results if file == LAB else results / file.stem)
     return ended
 
 
