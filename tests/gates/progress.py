@@ -7,6 +7,8 @@ import json
 import os
 from dataclasses import asdict, dataclass, field
 
+from moorings_core.release import VERSION
+
 from . import changes
 from .job_queue import RESULTS, Result, State
 from .suite import ROOT
@@ -25,6 +27,7 @@ class Record:
     """The seconds of each job, by its name"""
     failed: list[str] = field(default_factory=list)
     """The jobs that have failed, also those that passed later"""
+    version: str = ""
 
 
 class Progress:
@@ -33,7 +36,7 @@ class Progress:
     def __init__(self) -> None:
         source = _identity()
         earlier = saved()
-        self.record = earlier if earlier.source == source else Record(source)
+        self.record = earlier if earlier.source == source else Record(source, version=VERSION)
 
     def note(self, result: Result) -> None:
         """Save a result, unless the source has been edited since the run began."""

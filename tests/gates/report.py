@@ -12,7 +12,7 @@ from .suite import ROOT, Suite
 
 PAGE = ROOT / "docs/reference/test-results.md"
 START, END = "<!-- results: written by make test-report -->\n", "<!-- end of results -->\n"
-HEADER = "| suite | result | commit | minutes |\n| --- | --- | --- | ---: |\n"
+HEADER = "| suite | result | commit | version | minutes |\n| --- | --- | --- | --- | ---: |\n"
 
 
 class NotPublishable(Exception):
@@ -28,7 +28,7 @@ def publish(suites: Sequence[Suite], record: Record) -> None:
     before, rest = PAGE.read_text().split(START)
     table, after = rest.split(END)
     earlier = {match[1]: match[0] for match in re.finditer(r"^\| `(.+?)` \|.*\n", table, re.MULTILINE)}
-    rows = [_row(suite, record) or earlier.get(str(suite)) or f"| `{suite}` | not run | | |\n" for suite in suites]
+    rows = [_row(suite, record) or earlier.get(str(suite)) or f"| `{suite}` | not run | | | |\n" for suite in suites]
     PAGE.write_text("".join([before, START, HEADER, *rows, END, after]))
 
 
@@ -47,4 +47,4 @@ def _row(suite: Suite, record: Record) -> str:
     if failed and failed <= passed:
         result += ", after a failure"
     minutes = math.ceil(sum(record.passed[name] for name in passed) / 60) if passed == parts else ""
-    return f"| `{suite}` | {result} | {record.source[:8]} | {minutes} |\n"
+    return f"| `{suite}` | {result} | {record.source[:8]} | {record.version} | {minutes} |\n"

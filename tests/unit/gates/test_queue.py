@@ -12,6 +12,8 @@ from tests.gates import durations, job_queue, jobs, progress, quarantine, report
 from tests.gates.job_queue import Budget, Job, State
 from tests.gates.suite import ROOT, Suite
 
+from moorings_core.release import VERSION
+
 
 @pytest.fixture(autouse=True)
 def own_results(tmp_path, monkeypatch):
@@ -232,17 +234,17 @@ def test_the_report_shows_each_suites_last_result_and_hides_no_failure(monkeypat
     assert not fails(monkeypatch, "report")
     lines = page.read_text().splitlines()
     assert (lines[0], lines[-1]) == ("before", "after")
-    assert [[cell.strip() for cell in line.split("|")[1:4]] for line in lines if "`" in line] == [
-        ["`long/sound`", "passed", "aaaaaaaa"],
-        ["`long/unreliable`", "passed, after a failure", "bbbbbbbb"],
-        ["`long/broken`", "**failed**", "bbbbbbbb"],
-        ["`long/unused`", "not run", ""],
+    assert [[cell.strip() for cell in line.split("|")[1:5]] for line in lines if "`" in line] == [
+        ["`long/sound`", "passed", "aaaaaaaa", VERSION],
+        ["`long/unreliable`", "passed, after a failure", "bbbbbbbb", VERSION],
+        ["`long/broken`", "**failed**", "bbbbbbbb", VERSION],
+        ["`long/unused`", "not run", "", ""],
     ]
 
 
 def test_a_suite_that_was_interrupted_is_not_reported_as_passed(page):
-    report.publish([Suite("long", "a", command="true", parts=3)], progress.Record("c" * 40, {"long/a 1/3": 61}))
-    assert "| `long/a` | 1 of 3 parts passed | cccccccc |  |" in page.read_text()
+    report.publish([Suite("long", "a", command="true", parts=3)], progress.Record("c" * 40, {"long/a 1/3": 61}, version="1.0"))
+    assert "| `long/a` | 1 of 3 parts passed | cccccccc | 1.0 |  |" in page.read_text()
 
 
 @pytest.mark.parametrize("source", ["", "a" * 40 + "+0123456789ab", "a" * 40 + " PYTEST_ADDOPTS=-k one"])
