@@ -47,7 +47,7 @@ async def test_lvm(host, drivers, tmp_path, kind):
         run("cryptsetup", "open", device, "hand", input=PASSPHRASE)
         device = "/dev/mapper/hand"
     run("mkfs.ext4", "-q", "-b", "4096", device)  # as for any volume of 512 MiB or more
-    run("mount", device, tmp_path)
+    run("mount", "-o", "errors=remount-ro", device, tmp_path)
     compare("lvm, thin and encrypted" if kind else "lvm, thick", ours, tmp_path)
 
 
