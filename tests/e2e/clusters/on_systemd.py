@@ -4,14 +4,13 @@ import asyncio
 import json
 import os
 import sys
-from dataclasses import replace
 from pathlib import Path
 
 import yaml
 
 from moorings_core import programs
+from moorings_core.operations.clusters import etcd
 from moorings_core.operations.clusters.cluster_text import ClusterFile
-from moorings_core.operations.clusters.etcd import install_etcd
 from moorings_core.operations.clusters.session import Options, open_session
 from moorings_labs.cluster import run
 from moorings_labs.image.image_archive import DEMO
@@ -54,9 +53,9 @@ async def add_etcd():
     async with open_session(ClusterFile.load(Path("metal.yaml")), Options()) as session:
         hosts = (await session.survey(session.listed_targets())).hosts
         session.require_fit(hosts, ())
-        for host in hosts:  # a server with data would count as one that has lost its member
-            host.facts = replace(host.facts, data=frozenset())
-        await install_etcd(session.config, hosts, session.uid)
+        (host,) = hosts
+        flags = etcd.member_flags(host.name, ADDRESS, {host.name: etcd.peer_url(ADDRESS)}, session.uid)
+        await etcd.install(host, ADDRESS, flags, await etcd.authority_of(host))
 
 
 def main(socket, root):
