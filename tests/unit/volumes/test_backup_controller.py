@@ -2,6 +2,7 @@
 
 import asyncio
 from contextlib import suppress
+from datetime import UTC, datetime
 
 import pytest
 
@@ -11,6 +12,7 @@ from moorings_core.api.requests.context import User
 from moorings_core.client import resources as kinds
 from moorings_core.component_helpers import pod_pauses
 from moorings_core.component_helpers.volume_backups import AWAITS_DATA, HOLD, waiting_claim
+from moorings_core.controllers import timestamps
 from moorings_core.controllers.manager import Manager
 from moorings_core.controllers.volumes.backups.controller import BackupTaskController
 from moorings_core.controllers.volumes.backups.schedules import BackupScheduleController
@@ -126,6 +128,15 @@ async def test_an_old_agent_gets_no_set_and_reads_a_single_claim_live(cluster):
         await back_up_set(cluster.client, cluster.repository, "default", ["a", "b"])
     await cluster.add(kinds.VOLUME_BACKUPS, "backup", spec={"claimName": "a", "repositoryName": "store"})
     await cluster.some(kinds.VOLUME_BACKUPS, lambda each: each["status"].get("order", {}).get("source") == "live")
+
+
+async def test_a_backup_names_the_lost_node_that_it_waits_for(cluster):
+    await cluster.add(kinds.VOLUME_BACKUPS, "backup", spec={"claimName": "a", "repositoryName": "store", "live": True})
+    await cluster.some(kinds.VOLUME_BACKUPS, lambda each: "order" in each["status"])
+    lost = {"type": "Ready", "status": "Unknown", "lastTransitionTime": timestamps.stamp(datetime.now(UTC))}
+    await cluster.report(kinds.NODES, "n1", conditions=[lost])
+    (backup,) = await cluster.some(kinds.VOLUME_BACKUPS, lambda each: each["status"].get("message"))
+    assert backup["status"]["message"] == "waiting for node n1, which is not Ready"
 
 
 async def test_a_restore_drops_encryption_only_on_request(cluster):

@@ -175,6 +175,9 @@ def _keep_mover(state: TaskState, claims: Sequence[str]) -> Result:
         return state.do([writes.delete(PODS, pod)])
     if not state.report and timestamps.since(pod["metadata"]["creationTimestamp"], state.now) > SILENT_SECONDS:
         return state.fail("TimedOut", f"the agent of {state.status['node']} has not started the task: its release may not support backups")
+    node = state.view.get(NODES, state.status["node"])
+    if node and not conditions.is_true(node, "Ready"):
+        return state.wait(f"waiting for node {name_of(node)}, which is not Ready")
     return state.wait(f"trying again after: {error}" if (error := state.report.get("error")) else "")
 
 
