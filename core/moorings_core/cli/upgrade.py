@@ -6,7 +6,9 @@ from functools import partial
 from pathlib import Path
 
 import click
+from click.core import ParameterSource
 
+from moorings_core.config.kubeconfig_choice import labs
 from moorings_core.operations.status.upgrade_plan import upgrade_plan
 
 from .admin_connection import with_server
@@ -33,4 +35,8 @@ def plan(cluster: ChosenCluster, data: Path, output: str) -> None:
 
     Example: moorings upgrade plan
     """
-    report(cluster.run(partial(upgrade_plan, data)), output)
+    has_default_data = click.get_current_context().get_parameter_source("data") is ParameterSource.DEFAULT
+    lab = cluster.lab_name() if has_default_data else None
+    if lab:
+        data = labs(lab).server_data(lab)
+    report(cluster.run(partial(upgrade_plan, data, is_on_server=not lab)), output)

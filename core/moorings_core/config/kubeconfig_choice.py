@@ -44,6 +44,9 @@ class Labs(Protocol):
     def cluster_file(self, lab: str) -> Path:
         """Return the cluster file that a lab was made from."""
 
+    def server_data(self, lab: str) -> Path:
+        """Return the data directory of a lab's first server."""
+
     def log_files(self, lab: str) -> list[tuple[str, Path]]:
         """Return the logs of a lab's components, each with the name of its node."""
 

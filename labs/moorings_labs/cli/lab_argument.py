@@ -115,6 +115,15 @@ def cluster_file(lab: str) -> Path:
     return read_lab(lab).layout.cluster_file
 
 
+def server_data(lab: str) -> Path:
+    """Return the data directory of a lab's first server. Raises LabError, BadName."""
+    from moorings_labs.lab import need_server, read_lab
+
+    found = read_lab(lab)
+    need_server(found)
+    return found.layout.node_root(found.servers[0]) / "server"
+
+
 def log_files(lab: str) -> list[tuple[str, Path]]:
     """Return the logs of a lab's components, each with the name of its node. Raises LabError, BadName."""
     from moorings_labs.lab import read_lab

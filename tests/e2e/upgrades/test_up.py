@@ -71,6 +71,7 @@ def test_a_lab_of_another_installation_is_upgraded_once(tmp_path, released):
         assert f"{released.version}, upgrade to {VERSION}: node-1" in before
         assert before.count(f"{released.version}, upgrade to") == len(NODES)
         assert '"Upgrading a lab"' in before
+        assert "sqlite opens with this release" in before
         run([*release.command(NEW), "restore", str(backup_as_in_the_guide(lab)), "--data", str(tmp_path / "restored"), "--dry-run"])
 
         said = up(lab)

@@ -48,8 +48,8 @@ from .upgrade_routes import REFERENCE_GRANTS, ROUTES
 IN_MEMORY = Finding("store", "memory: all objects are lost when the server restarts")
 
 
-async def upgrade_plan(data: Path, client: HttpClient) -> list[Finding]:
-    """Return what an upgrade changes, and what is in its way."""
+async def upgrade_plan(data: Path, client: HttpClient, *, is_on_server: bool = True) -> list[Finding]:
+    """Return what an upgrade changes, and what is in its way. is_on_server: false for a lab, of which only the files are here."""
     config_map = await client.get(CONFIG_MAPS, cluster_map.NAME, cluster_map.NAMESPACE)
     servers, nodes = await list_live_leases(client), [node async for node in pages_of(client, NODES, labels=REAL_NODES)]
     found = [*upgrade_findings.versions(servers, nodes), *upgrade_findings.formats(servers)]
@@ -62,7 +62,7 @@ async def upgrade_plan(data: Path, client: HttpClient) -> list[Finding]:
     return [
         *found,
         *await asyncio.to_thread(_validate, config_map["data"][cluster_map.FILE]),
-        *await _open_store(config, data),
+        *await _open_store(config, data, is_on_server),
         *upgrade_findings.changes(config, nodes, pods),
         *required_actions(upgrade_findings.running_releases(servers, nodes), usage),
         *upgrade_findings.under_way(config_map, nodes, await _served(client, VOLUME_MOVES)),
@@ -79,7 +79,7 @@ def _validate(text: str) -> list[Finding]:
     return []
 
 
-async def _open_store(config: ClusterConfig, data: Path) -> list[Finding]:
+async def _open_store(config: ClusterConfig, data: Path, is_on_server: bool) -> list[Finding]:
     """Open the store as this release's server would, beside the running one, as a backup does."""
     if not (data / "pki").is_dir():
         if config.server.store.backend == "memory":
@@ -90,6 +90,8 @@ async def _open_store(config: ClusterConfig, data: Path) -> list[Finding]:
         chosen = active_store.recorded(data) or active_store.load(data, (load_file(file) if file else config).server.store)
         if chosen.backend == "memory":
             return [IN_MEMORY]
+        if chosen.backend != "sqlite" and not is_on_server:
+            return [Finding("store", f"not tried: only the lab's servers reach {chosen.backend}")]
         async with existing_store(data, chosen):
             return [Finding("store", f"{chosen.backend} opens with this release")]
     except MooringsError as error:
