@@ -72,7 +72,7 @@ def demo(lab: Cluster) -> None:
     say(f"  export PATH={shlex.quote(str(Path(sys.executable).parent))}:$PATH KUBECONFIG={shlex.quote(str(lab.kubeconfig))}")
     say(f"  kubectl get pods -o wide\n  moorings status --name {lab.name}\n  moorings swap network routed --name {lab.name}")
     say("  moorings examples")
-    say("  moorings demo --like gce --like metal    # the same shop on a platform like Compute Engine and on bare metal")
+    say("  moorings demo --like gce --like metal    # a shop on simulated GCE and on bare metal; needs the extra `like`")
     say(f"and when you are done:\n  moorings down {lab.name}")
 
 

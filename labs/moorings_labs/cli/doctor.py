@@ -48,6 +48,8 @@ def doctor_command(output: str, file: Path | None = None) -> None:
     if output in ("table", "wide"):
         layout.show(findings)
         _print_repairs(commands, setup)
+        if not exit_code(findings):
+            click.echo(f"\nThis machine has all that {'this lab' if file else 'a lab'} requires.", err=True)
     else:
         rows = layout.records(findings)
         show(output, {"checks": rows, "install": commands, "setup": setup}, rows, ())
