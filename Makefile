@@ -140,6 +140,7 @@ facts:  ## regenerate the facts about Kubernetes and Gateway API kinds from upst
 
 docs: python  ## build the manual as a site in build/site; a broken link fails it
 	@UV_PROJECT_ENVIRONMENT=build/docs-environment NO_MKDOCS_2_WARNING=1 uv run -q --frozen --only-group docs mkdocs build --strict
+	@echo 'To read it: python3 -m http.server -d build/site -b 127.0.0.1'
 
 recording: setup  ## record a swap under load in a lab, for the README
 	@scripts/setup.sh quick

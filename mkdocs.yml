@@ -24,6 +24,7 @@ theme:
 extra:
   generator: false
 extra_css: [site.css]
+extra_javascript: [site.js]
 
 markdown_extensions:
   - pymdownx.highlight
@@ -35,7 +36,8 @@ markdown_extensions:
       slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}}
 
 plugins:
-  - search
+  - search:
+      separator: '[\s\-,:=\[\]()"/]+|\.(?!\d)'  # so that a field is found without its section
   - mkdocstrings:
       handlers:
         python:
@@ -52,3 +54,4 @@ plugins:
             show_root_heading: true
             show_signature_annotations: true
             show_source: false
+            summary: {functions: true}

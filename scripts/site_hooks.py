@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import re
+import tomllib
 from pathlib import Path
 from typing import Any
 
@@ -36,12 +37,16 @@ MOVED = {
     **{ROOT / file: f"project/{file.removesuffix('/README.md').removesuffix('.md').lower()}.md" for file in PROJECT.values()},
 }
 """The place in the site of each page that does not keep its path below docs/"""
+SEARCH_WEIGHTS = {"guides/": 2.0, "design/": 0.5, "reference/python-": 0.3}
+"""By the beginning of a page's path: most readers look for a task"""
 LINK = re.compile(r"\[(?P<text>[^\]]*)\]\((?!https?:)(?P<path>[^)#\s]+)(?P<anchor>#[^)]*)?\)")
 HEADING = re.compile(r"(?P<marks>##+) (?P<title>.+)")
 
 
 def on_config(config: MkDocsConfig) -> None:
-    """Set the navigation."""
+    """Set the navigation, and the version in the title."""
+    package = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
+    config.site_name = f"{package['name']} {package['version']}"
     project = [{title: MOVED[ROOT / file]} for title, file in PROJECT.items()]
     home = [{"Overview": MOVED[HOME]}, {"Contents": MOVED[INDEX]}]
     config.nav = [{"Home": home}, *_sections(INDEX.read_text()), {"Project": project}]
@@ -56,6 +61,9 @@ def on_files(files: Files, config: MkDocsConfig) -> None:
 
 def on_page_markdown(markdown: str, page: Page, **_: object) -> str:
     """Return a page with links that lead to the places in the site. Raises PluginError for a link to a missing file."""
+    for prefix, weight in SEARCH_WEIGHTS.items():
+        if page.file.src_uri.startswith(prefix):
+            page.meta["search"] = {"boost": weight}
     source = Path(page.file.abs_src_path)
     return LINK.sub(lambda link: _link_in_site(link, source), markdown)
 
