@@ -1,4 +1,4 @@
-"""Swaps the backends of a new lab under load, and prints the terminal session as an animated SVG. Needs root.
+"""Swaps the pod network of a new lab under load, and prints the terminal session as an animated SVG. Needs root.
 
 The text and the times are those of the run. Nothing is printed if a command or a request fails.
 """
@@ -18,8 +18,7 @@ from moorings_labs.pytest_plugin import temporary_lab
 
 CLUSTER = "lab: {profile: default}"
 RATE = 200
-SWAPS = ("swap network routed", "swap proxy ebpf")
-COLUMNS = 100
+COLUMNS = 80
 FONT_SIZE = 13
 CHARACTER_WIDTH = 7.9
 LINE_HEIGHT = 18
@@ -67,8 +66,7 @@ def record() -> list[Line]:
         with lab.load("http://hello/", source="node-1", rate=RATE) as load:
             session = Session()
             session.show(f"# three nodes; a client sends {RATE} requests per second to a Service")
-            for words in SWAPS:
-                session.run(lab, words)
+            session.run(lab, "swap network routed")
         if load.failed or not load.held_rate:
             sys.exit(f"{load.failed} requests failed, and {load.report.skipped} were skipped")
         session.show(f"# the client: {load.sent} requests, {load.failed} failed, longest gap {load.longest_gap * 1000:.0f} ms")
