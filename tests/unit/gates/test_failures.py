@@ -140,7 +140,7 @@ def test_a_backend_can_not_excuse_itself_from_its_contract(monkeypatch):
 def test_the_quick_conformance_specs(monkeypatch, tmp_path, first, others, is_failure):
     monkeypatch.setattr(conformance.programs, "build", lambda _: None)
     monkeypatch.setattr(conformance.suite, "names", lambda more: sorted(lists.lines(lists.PASSING)))
-    monkeypatch.setattr(conformance, "_run", lambda specs, _: dict.fromkeys(specs, Outcome(others)) | {specs[0]: Outcome(first)})
+    monkeypatch.setattr(conformance, "_run", lambda specs, *_: dict.fromkeys(specs, Outcome(others)) | {specs[0]: Outcome(first)})
     assert fails(monkeypatch, conformance.main, "--quick") == is_failure
     (tmp_path / "empty.txt").touch()
     monkeypatch.setattr(conformance, "QUICK", tmp_path / "empty.txt")
