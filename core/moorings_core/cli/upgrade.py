@@ -6,7 +6,6 @@ from functools import partial
 from pathlib import Path
 
 import click
-from click.core import ParameterSource
 
 from moorings_core.config.kubeconfig_choice import labs
 from moorings_core.operations.status.upgrade_plan import upgrade_plan
@@ -14,7 +13,7 @@ from moorings_core.operations.status.upgrade_plan import upgrade_plan
 from .admin_connection import with_server
 from .cluster import report
 from .cluster_options import LAB_ARGUMENT, ChosenCluster
-from .host_options import DATA
+from .host_options import DATA, is_given
 from .options import TEXT_OUTPUT
 
 
@@ -35,8 +34,7 @@ def plan(cluster: ChosenCluster, data: Path, output: str) -> None:
 
     Example: moorings upgrade plan
     """
-    has_default_data = click.get_current_context().get_parameter_source("data") is ParameterSource.DEFAULT
-    lab = cluster.lab_name() if has_default_data else None
+    lab = None if is_given("data") else cluster.lab_name()
     if lab:
         data = labs(lab).server_data(lab)
     report(cluster.run(partial(upgrade_plan, data, is_on_server=not lab)), output)
