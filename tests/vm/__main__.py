@@ -18,9 +18,7 @@ storage: tests/contracts/storage_vm/test_FILE.py, for LVM, encryption and NFS.
 
 from __future__ import annotations
 
-import compileall
 import sys
-import sysconfig
 
 from . import machine
 from .selinux import policy
@@ -60,12 +58,6 @@ EVICTION = [
     "tests/e2e/lab/test_node_housekeeping.py",
     "tests/contracts/runtime/test_pods.py",
 ]
-
-
-def compile_modules() -> None:
-    """Write the bytecode that uv's installs lack. The machine writes none, so each of its processes would compile all that it imports."""
-    for package in (*machine.ROOT.glob("*/moorings_*"), machine.ROOT / "tests", sysconfig.get_path("purelib")):
-        compileall.compile_dir(package, quiet=2)
 
 
 def main() -> None:
@@ -128,8 +120,6 @@ def main() -> None:
         seconds = 4 * SECONDS  # csi-sanity runs hundreds of LVM commands, each about a second under emulation
         memory = 4096
     counted_time = words[:1] in (["policy"], ["matrix"], ["explore"])
-    if counted_time or words[:1] == ["selinux"]:  # these start many processes
-        compile_modules()
     try:
         sys.exit(machine.run(command, seconds=seconds, memory=memory, counted_time=counted_time, kernel_parameters=kernel_parameters))
     except machine.MachineError as error:

@@ -7,12 +7,14 @@ but the console's output and the exit code.
 
 from __future__ import annotations
 
+import compileall
 import contextlib
 import functools
 import os
 import shlex
 import subprocess
 import sys
+import sysconfig
 import tempfile
 import time
 from collections.abc import Iterator, Sequence
@@ -96,11 +98,18 @@ def run(
     network: it has a card behind NAT, and reaches what the caller reaches. Call it from a closed network namespace.
     counted_time: its clocks follow the instructions that it runs. Use it for programs whose timeouts can't be raised.
     """
+    _compile_modules()
     options = ["-nic", "user,model=virtio-net-pci"] if network else []
     options += COUNTED_TIME if counted_time else ()
     with tempfile.TemporaryDirectory(prefix="machine") as scratch, _file_server(Path(scratch)) as socket:
         initramfs = _initramfs(Path(scratch), command)
         return _boot(initramfs, socket, memory, seconds, options, kernel_parameters)
+
+
+def _compile_modules() -> None:
+    """Write the bytecode that uv's installs lack. The machine writes none, so each of its processes would compile all that it imports."""
+    for package in (*ROOT.glob("*/moorings_*"), ROOT / "tests", sysconfig.get_path("purelib")):
+        compileall.compile_dir(package, quiet=2)
 
 
 @contextlib.contextmanager
