@@ -55,9 +55,8 @@ def control_plane(case: str, folder: Path, nodes: int, python: str = sys.executa
     """Run the control plane of a case, and kwok where it has the nodes. The timers are upstream's in all."""
     if case in APART:
         lab = f"{{profile: default, nodes: [{{count: {nodes}, runtime: simulated, zones: [a, b, c]}}]}}"
-        with moorings(
-            folder, lab=lab, run=", ".join(each for each in ("api", "controllers", "scheduler") if each not in APART[case])
-        ) as server:
+        roles = ", ".join(each for each in ("api", "controllers", "scheduler") if each not in APART[case])
+        with moorings(folder, lab=lab, run=roles, python=python) as server:
             if APART[case]:
                 server.start(sys.executable, "-m", "tests.bench.apart", folder, *APART[case])
             yield server

@@ -1,4 +1,4 @@
-"""From `kubectl apply` until all replicas are Ready: on simulated nodes, or on kwok's nodes against release 700cb9c1.
+"""From `kubectl apply` until all replicas are Ready: on simulated nodes or on kwok's, against release 700cb9c1.
 
 kwok writes over HTTPS, as real agents do. Every round starts a new server and registers the nodes before the clock starts.
 """
@@ -41,17 +41,14 @@ def main() -> None:
     parser.add_argument("--nodes", type=int, default=5000)
     parser.add_argument("--replicas", type=int, default=10_000)
     given = parser.parse_args()
-    pythons = {"moorings": sys.executable}
-    if given.case == "kwok":
-        pythons[PEER] = release.command(release.install(release.THIRD))[0]
+    pythons = {"moorings": sys.executable, PEER: release.command(release.install(release.THIRD))[0]}
     rounds = alternate({side: partial(measure, given.case, python, given.nodes, given.replicas) for side, python in pythons.items()})
     own = rounds["moorings"]
-    other = rounds.get(PEER, [])
-    peer = PEER if other else ""
+    other = rounds[PEER]
     name = f"{given.replicas:,} replicas on {given.nodes:,} {given.case} nodes"
-    time_budget, cpu_budget = ("", "<= 1.1 x") if other else ("<= 10 s for 10,000", "")
-    compare(f"{name}, all Ready", "s", [each.elapsed for each in own], peer, [each.elapsed for each in other], budget=time_budget)
-    compare(f"{name}, CPU time of the server", "s", [each.cpu for each in own], peer, [each.cpu for each in other], budget=cpu_budget)
+    time_budget = "<= 10 s for 10,000" if given.case == "simulated" else ""
+    compare(f"{name}, all Ready", "s", [each.elapsed for each in own], PEER, [each.elapsed for each in other], budget=time_budget)
+    compare(f"{name}, CPU time of the server", "s", [each.cpu for each in own], PEER, [each.cpu for each in other], budget="<= 1.1 x")
 
 
 def measure(case: str, python: str, nodes: int, replicas: int) -> Round:
