@@ -39,7 +39,7 @@ BUILT_IN = {
 GROUP = "moorings.command"
 DAEMONS = ("server", "agent")
 """Their errors go to a log, where a traceback is useful"""
-START_THRESHOLDS = dict.fromkeys((*DAEMONS, "what-if", "diff", "apply", "swap"), 50_000) | dict.fromkeys(("server", "up"), 500_000)
+START_THRESHOLDS = dict.fromkeys((*DAEMONS, "what-if", "diff", "apply", "swap"), 50_000) | dict.fromkeys(("server", "up", "down"), 500_000)
 """Of the garbage collector, by verb, until a daemon sets its own: imports leave almost no garbage, and looking for it is slow"""
 HINTS = {
     errno.EACCES: "try sudo",

@@ -18,12 +18,18 @@ SERVER_NAME = "kubernetes.default.svc"
 """Every server has it in its certificate, and nobody else: it verifies a server under any name or address, also through NAT"""
 
 
-def kubeconfig(name: str, server: str, ca_pem: bytes, user: str, certificate: Certificate) -> bytes:
-    """Return a kubeconfig with one context `name`: the server's URL, its authority, and the user's certificate."""
+def kubeconfig(name: str, server: str, ca_pem: bytes, user: str, certificate: Certificate, *, server_name: str = "") -> bytes:
+    """Return a kubeconfig with one context `name`: the server's URL, its authority, and the user's certificate.
+
+    server_name: the name for which the server's certificate is verified, instead of the URL's host.
+    """
+    cluster = {"server": server, AUTHORITY: _base64(ca_pem)}
+    if server_name:
+        cluster["tls-server-name"] = server_name
     document = {
         "apiVersion": "v1",
         "kind": "Config",
-        "clusters": [{"name": name, "cluster": {"server": server, AUTHORITY: _base64(ca_pem)}}],
+        "clusters": [{"name": name, "cluster": cluster}],
         "users": [{"name": user, "user": _user(certificate)}],
         "contexts": [{"name": name, "context": {"cluster": name, "user": user}}],
         "current-context": name,

@@ -69,13 +69,13 @@ class NodeCredentials:
         """Write them, in place of any that are there. Blocks. Raises OSError."""
         from moorings_core import atomic_files
 
-        from .kubeconfig import SERVER_NAME, kubeconfig, with_server
+        from .kubeconfig import SERVER_NAME, kubeconfig
 
         file_set.discard(self.directory)
         self.former_authorities.unlink(missing_ok=True)
         certificate.write(self.directory, "node")
         atomic_files.write(self.authority, authority)
-        atomic_files.write(self.kubeconfig, with_server(kubeconfig(cluster, url, authority, node, certificate), url, SERVER_NAME))
+        atomic_files.write(self.kubeconfig, kubeconfig(cluster, url, authority, node, certificate, server_name=SERVER_NAME))
 
     def point_at(self, url: str) -> None:
         """Name another server in the kubeconfig. Blocks. Raises OSError, ValueError."""

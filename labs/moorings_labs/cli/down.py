@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 
 import click
 
@@ -30,3 +31,4 @@ def down(name: str | None, dry_run: bool = False, output: str = "text") -> None:
     lab = lab_argument.resolve(name)
     preview = lab_argument.announce_lab(lab, dry_run=dry_run, output=output)
     asyncio.run(lab_lifecycle.down(lab, dry_run=dry_run, preview=preview))
+    gc.freeze()  # the process is about to end, and its last collections would visit every imported object

@@ -367,8 +367,17 @@ def backend_checks() -> list[Check]:
     return [_need_check(users) for name, users in by_name.items() if name not in of_labs]
 
 
-OPTIONAL = (*LAB_FEATURES, *backend_checks())
-CHECKS = NEEDED + OPTIONAL
+OPTIONAL: tuple[Check, ...]
+CHECKS: tuple[Check, ...]
+
+
+def __getattr__(name: str) -> tuple[Check, ...]:
+    """Compute OPTIONAL and CHECKS on use. They import the declarations of every installed backend, which `up` and `down` don't need."""
+    if name == "OPTIONAL":
+        return (*LAB_FEATURES, *backend_checks())
+    if name == "CHECKS":
+        return (*NEEDED, *LAB_FEATURES, *backend_checks())
+    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 
 
 def addon_checks() -> list[Check]:

@@ -50,19 +50,7 @@ from moorings_labs.node import bytecode, identity, node_files, node_namespaces, 
 from moorings_labs.node.node_files import NodePlan
 from moorings_labs.platform_record import Platform
 
-from . import (
-    api_readiness,
-    ceph_host,
-    certificates,
-    convergence,
-    image_loading,
-    lab_needs,
-    name_validation,
-    preflight,
-    removal,
-    routers,
-    upgrade,
-)
+from . import api_readiness, ceph_host, certificates, convergence, image_loading, lab_needs, name_validation, preflight, removal, routers
 from .lab_status import is_ready
 from .locks import faults_locked, locked, numbering
 from .storage_readiness import poll_seconds, wait_for_storage
@@ -125,6 +113,8 @@ async def up(
         starting = [node for node, _ in lab.state.nodes if lab.state.incomplete or not node_processes.pid_of(lab.layout, node)]
         running = [plan for plan in lab.plans if node_processes.pid_of(lab.layout, plan.node.name)]
         if state is not None:
+            from . import upgrade  # slow to import, and a new lab has nothing to upgrade
+
             await upgrade.end_outdated_daemons(lab.layout)
         with step("network"):
             await asyncio.to_thread(Shaper(lab.layout.run).repair)
@@ -146,6 +136,8 @@ async def up(
         api_port.reserve(lab)
         await _publish_api(changed)
         if running:
+            from . import upgrade
+
             await asyncio.to_thread(publish_ports, changed)  # an outdated forwarder has ended, and the restarts take a while
             await upgrade.restart_outdated(lab, running, timeout)
         if lab.state.incomplete and config.lab.images:
