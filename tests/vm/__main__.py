@@ -92,8 +92,8 @@ def main() -> None:
         seconds = 4 * SECONDS
         memory = 6144
     if words[:1] == ["matrix"]:
-        command = [*WITH_CGROUP_V2, *WITH_LABS_IN_MEMORY, "env", "MOORINGS_MATRIX_PROXIES=ipvs", *PYTEST, "-vv", "--tb=short"]
-        command += ["tests/e2e/network_matrix", "-k", " ".join(words[1:])]
+        command = [*WITH_CGROUP_V2, *WITH_LOOP, *WITH_LABS_IN_MEMORY, "env", "MOORINGS_MATRIX_PROXIES=ipvs", *PYTEST]
+        command += ["-vv", "--tb=short", "tests/e2e/network_matrix", "-k", " ".join(words[1:])]
         seconds = 4 * SECONDS
         memory = 6144
     if words[:1] == ["explore"]:

@@ -3,6 +3,7 @@
 import json
 import os
 from contextlib import closing
+from functools import partial
 
 import pytest
 
@@ -32,7 +33,9 @@ def servers(deployed):
         cluster = deployed.cluster
         cluster.wait_for("the gateways", lambda: _gateways_answer(deployed, servers), WAIT_SECONDS)
         deployed.apply(objects.last_service())
-        cluster.wait_for("the proxies", lambda: cluster.reachability(deployed.nodes, "svc/last"), WAIT_SECONDS)
+        for family in DIMENSIONS["family"]:  # a proxy writes the rules of one family after the other
+            reachability = partial(cluster.reachability, deployed.nodes, "svc/last", family=family)
+            cluster.wait_for(f"the proxies' rules for IPv{family}", reachability, WAIT_SECONDS)
         yield servers
 
 

@@ -111,7 +111,8 @@ def service(place, traffic_policy):
 def last_service():
     """Created when all others have their endpoints, so a node that serves it has seen those."""
     ports = [{"port": 80, "targetPort": port_name("none", "TCP")}]
-    return _object("v1", "Service", "last", {"selector": {"place": label_of(ENDPOINTS["same node"])}, "ports": ports})
+    spec = {"ipFamilyPolicy": "RequireDualStack", "selector": {"place": label_of(ENDPOINTS["same node"])}, "ports": ports}
+    return _object("v1", "Service", "last", spec)
 
 
 def ingress(place):
