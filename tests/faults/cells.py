@@ -51,6 +51,11 @@ class Cell:
         return self.target, "truncate" if self.kind == "flush" else self.kind
 
     @property
+    def drops_requests(self) -> bool:
+        """Whether the fault is in the path of the workloads' own packets."""
+        return self.target in ("dns", "link", "node") and self.kind in ("partition", "loss")
+
+    @property
     def node(self) -> str:
         return "server" if self.target == "server" else VICTIM
 

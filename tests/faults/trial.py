@@ -5,11 +5,13 @@ from __future__ import annotations
 import time
 from collections import Counter
 from collections.abc import Callable
+from contextlib import nullcontext
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
 from moorings_labs.cluster import Cluster
+from moorings_labs.instruments.loads.load import Load
 from moorings_labs.instruments.loads.traffic import Traffic
 from tests.e2e.lab import places
 from tests.e2e.lab.load_parts import pages, queries
@@ -60,12 +62,15 @@ class Trials:
                 (truncations.cut_and_put_back if cell.reported else truncations.cut_and_start_anew)(self._lab, cell, submit_more)
                 return
             logged = {log: log.stat().st_size for log in logs}
-            with self._lab.fault(cell.kind, cell.node, **cell.options) as fault:
+            exposed_load = self._exposed_load(cell) if cell.drops_requests else nullcontext()
+            with exposed_load, self._lab.fault(cell.kind, cell.node, **cell.options) as fault:
                 submit_more()
                 time.sleep(0 if cell.kind in ("kill", "truncate", "flush") and cell.keeps else FAULT_SECONDS)  # the fault's duration
                 self._lab.wait_for(f"a log has {cell.shows!r}", partial(_has_logged, logged, cell.shows))
                 if cell.kind in DISK_ERRORS:
                     self._lab.wait_for("the fault has hit", lambda: fault.hits)
+                if cell.drops_requests:
+                    self._lab.wait_for("the fault has hit requests", lambda: fault.application_hits)
 
         logs = [places.layout(self._lab).node_root(VICTIM) / f"logs/{program}.log" for program in ("agent", "containerd")]
         agent = places.agent_pid(self._lab, VICTIM)
@@ -95,6 +100,16 @@ class Trials:
         address = f"{service}:80" if serves else f"{self._lab.pod_ip('two')}:8080"
         nameserver = places.node(self._lab, "node-3").address
         return [pages(f"http://{address}/name", self._rate), queries(nameserver, "standing.default.svc.cluster.local")]
+
+    def _exposed_load(self, cell: Cell) -> Load:
+        """Start requests that run into the fault, and may fail. Those of `_traffic` must not fail, so they go around it."""
+        if cell.target == "dns":
+            source = "one"
+            url = f"dns://{places.node(self._lab, VICTIM).address}/standing.default.svc.cluster.local"
+        else:
+            source = "node-3"
+            url = f"http://{self._lab.pod_ip('one')}:8080/name"
+        return self._lab.mixed_load([Traffic(url, rate=10, timeout=1)], source)
 
     def _containers(self) -> list[str]:
         return [self._standing.status(name)["containerID"] for name in ("one", "two")]
