@@ -371,12 +371,14 @@ OPTIONAL: tuple[Check, ...]
 CHECKS: tuple[Check, ...]
 
 
-def __getattr__(name: str) -> tuple[Check, ...]:
+def __getattr__(name: str) -> object:
     """Compute OPTIONAL and CHECKS on use. They import the declarations of every installed backend, which `up` and `down` don't need."""
     if name == "OPTIONAL":
         return (*LAB_FEATURES, *backend_checks())
     if name == "CHECKS":
         return (*NEEDED, *LAB_FEATURES, *backend_checks())
+    if name == "__all__":  # both names are released, and `import *` would miss them
+        return [public for public in (*globals(), "OPTIONAL", "CHECKS") if not public.startswith("_")]
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 
 
