@@ -136,10 +136,7 @@ async def up(
         api_port.reserve(lab)
         await _publish_api(changed)
         if running:
-            from . import upgrade
-
-            await asyncio.to_thread(publish_ports, changed)  # an outdated forwarder has ended, and the restarts take a while
-            await upgrade.restart_outdated(lab, running, timeout)
+            await _upgrade_running_nodes(lab, changed, running, timeout)
         if lab.state.incomplete and config.lab.images:
             with step("lab.images"):
                 await image_loading.load(lab, config.lab.images)
@@ -151,6 +148,13 @@ async def up(
         lab = await _complete_cluster(lab, name, text, starting, timeout)
         replace(lab.state, incomplete=False).save(lab.layout)
         return lab
+
+
+async def _upgrade_running_nodes(lab: Lab, changed: Lab, running: Sequence[NodePlan], timeout: float) -> None:
+    from . import upgrade
+
+    await asyncio.to_thread(publish_ports, changed)  # an outdated forwarder has ended, and the restarts take a while
+    await upgrade.restart_outdated(lab, running, timeout)
 
 
 async def _complete_cluster(lab: Lab, name: str, text: str, starting: list[str], timeout: float) -> Lab:
