@@ -15,6 +15,7 @@ POLICY_SPECS = "python -m tests.conformance_policy --part {part}/{parts}"
 RUNTIME_TESTS = (
     "tests/contracts/runtime tests/e2e/lab/test_node_housekeeping.py tests/e2e/lab/test_registry.py tests/e2e/egress/test_pulls.py"
 )
+INSTALLATION = "e2e/install"
 NETWORK_MATRIX = "e2e/network_matrix"
 TRANSPORTS = ("vxlan", "routed", "wireguard", "underlay")
 MOVE_CRASHES = "e2e/moves/test_kills.py"
@@ -114,7 +115,7 @@ OWN = (
     _own("e2e/tutorials", "e2e/tutorials", "docs/tutorials core/cli labs/cli labs/bundled labs/examples"),
     _own("e2e/upgrades", "e2e/upgrades", "core core/restarts core/operations labs labs/lifecycle labs/node"),
     _own("e2e/others", "e2e", "proxy proxy/* gateway gateway/* core/compatibility core/ports core/standalone labs/_released"),
-    _own("install/all", "e2e/install", "scripts labs/examples docs/tutorials", uses_proxy=True),
+    _own("install/all", INSTALLATION, "scripts labs/examples docs/tutorials", uses_proxy=True),
     _own("clouds/labs", "e2e/clouds", f"{CLOUDS} csi/disks"),
     _own("ceph/drivers", "ceph", "csi csi/ceph"),
     _own("ceph/labs", "ceph/labs", "csi/ceph labs/ceph"),
@@ -138,6 +139,8 @@ TURNS = [[suite for suite in OWN if str(suite) in names.split()] for names in _T
 """CI's rotation, in thirds of about the same time. Computed thirds would change with every new test, and could skip a suite."""
 
 RELEASE = (
+    # CI may leave out install/all for lack of time, and a release needs the result on record.
+    Suite("installation", "packages", INSTALLATION, minutes=65),
     Suite("upgrades", "lab", command="python -m tests.upgrades", minutes=45, setup="quick"),
     Suite("faults", "matrix", command=FAULTS, parts=10),
     Suite("explore", "proof", command="python -m tests.explore_proof", minutes=240),
