@@ -108,6 +108,7 @@ def test_every_runner_closes_its_labs():
         ("def test(): pytest.skip('no tool')", "unexpected skip: no tool"),
         ("@pytest.mark.skip('no tool')\ndef test(): pass", "unexpected skip: no tool"),
         ("pytest.importorskip('absent')", "unexpected skip: could not import"),
+        ("@pytest.mark.xfail\ndef test(): assert False", "unexpected xfail"),
         ("", "no tests ran"),
     ],
 )
