@@ -56,7 +56,7 @@ def _options() -> argparse.Namespace:
         return verb
 
     verbs.add_parser("list", help="print each suite with its tier, and its recorded time or its limit")
-    verbs.add_parser("report", help="write the results of the last release run to the manual")
+    verbs.add_parser("report", help="write the results of the release runs to the manual")
     add("quick", lambda _: _run_lanes(quick.lanes()), "lint and the tests of `make test`")
     add("unit", lambda _: _run_lanes(quick.unit_lanes()), "the unit tests of `make test`")
     own = add("own", _own, "the suites that need neither QEMU nor a foreign build, side by side")
@@ -80,16 +80,18 @@ def _list() -> None:
 
 def _report() -> None:
     try:
-        report.publish(RELEASE, saved())
+        rows = report.publish(RELEASE, saved())
     except report.NotPublishable as error:
         sys.exit(str(error))
+    print("".join(rows) or "no row has changed; results of uncommitted changes or of selected tests don't count\n", end="")
 
 
 def _selected(suites: Sequence[Suite], areas: Sequence[str]) -> list[Suite]:
     areas = [area.removesuffix("/all") for area in areas]
     known_areas = {suite.area for suite in suites}
     if unknown := set(areas) - known_areas - set(map(str, suites)):
-        sys.exit(f"no such area in this tier: {', '.join(sorted(unknown))}; the areas are {', '.join(sorted(known_areas))}")
+        advice = f"the areas are {', '.join(sorted(known_areas))}, and `python -m tests.gates list` prints their suites"
+        sys.exit(f"no such area in this tier: {', '.join(sorted(unknown))}; {advice}")
     return [suite for suite in suites if not areas or suite.area in areas or str(suite) in areas]
 
 
@@ -113,11 +115,17 @@ def _release(options: argparse.Namespace) -> list[Result]:
     results = []
     for suite in _selected(RELEASE, options.areas):
         parts = jobs.in_parts(suite)
-        results += [Result(job, State.PASSED) for job in parts if job.name in progress.record.passed]
-        if left := [job for job in parts if job.name not in progress.record.passed]:
-            results += _set_up([suite]) or job_queue.run(left, 1, on_result=progress.note)
-        else:
+        results += [Result(job, State.PASSED) for job in parts if job.name in progress.passed]
+        left = [job for job in parts if job.name not in progress.passed]
+        if not left:
             print(f"== {suite}: passed in an earlier run")
+        elif failures := _set_up([suite]):
+            results += failures
+            progress.note(Result(left[0], State.FAILED))
+        else:
+            results += job_queue.run(left, 1, on_result=progress.note)
+    if progress.has_lost_results:
+        results.append(Result(Job("recording the results", "", 0), State.FAILED))
     return results
 
 

@@ -4,32 +4,59 @@ from __future__ import annotations
 
 import math
 import re
+import subprocess
 from collections.abc import Sequence
 
-from . import jobs
+from . import changes, jobs, progress
 from .progress import Record
 from .suite import ROOT, Suite
 
-PAGE = ROOT / "docs/reference/test-results.md"
+PAGE = ROOT / progress.PAGE
 START, END = "<!-- results: written by make test-report -->\n", "<!-- end of results -->\n"
 HEADER = "| suite | result | commit | version | minutes |\n| --- | --- | --- | --- | ---: |\n"
+COMMIT_COLUMN = 3
 
 
 class NotPublishable(Exception):
     """Nobody could repeat the recorded run."""
 
 
-def publish(suites: Sequence[Suite], record: Record) -> None:
-    """Write the rows of the suites that the record has results of. The others keep theirs, since a whole run takes many calls."""
-    if not record.source:
+def publish(suites: Sequence[Suite], records: Sequence[Record]) -> list[str]:
+    """Write the rows of the suites that have results, and return those that changed. A whole run takes many calls, so the others stay."""
+    if not records:
         raise NotPublishable("there are no results; run `make test-release` first")
-    if not re.fullmatch(r"[0-9a-f]+", record.source):
-        raise NotPublishable(f"the results are of uncommitted changes or of selected tests ({record.source}); commit, and run them whole")
+    repeatable = [record for record in records if re.fullmatch(r"[0-9a-f]+", record.source)]
+    if not repeatable:
+        source = records[-1].source
+        raise NotPublishable(f"the results are of uncommitted changes or of selected tests ({source}); commit, and run them whole")
     before, rest = PAGE.read_text().split(START)
     table, after = rest.split(END)
     earlier = {match[1]: match[0] for match in re.finditer(r"^\| `(.+?)` \|.*\n", table, re.MULTILINE)}
-    rows = [_row(suite, record) or earlier.get(str(suite)) or f"| `{suite}` | not run | | | |\n" for suite in suites]
+    rows = [_newest_row(suite, repeatable, earlier.get(str(suite), f"| `{suite}` | not run | | | |\n")) for suite in suites]
     PAGE.write_text("".join([before, START, HEADER, *rows, END, after]))
+    return [row for row in rows if row not in table]
+
+
+def _newest_row(suite: Suite, records: Sequence[Record], row: str) -> str:
+    for record in records:
+        candidate = _row(suite, record)
+        if candidate and not _is_ancestor(_commit(candidate), _commit(row)):
+            row = candidate
+    return row
+
+
+def _commit(row: str) -> str:
+    return row.split("|")[COMMIT_COLUMN].strip()
+
+
+def _is_ancestor(commit: str, other: str) -> bool:
+    if commit == other:
+        return False
+    try:
+        changes.git("merge-base", "--is-ancestor", commit, other)
+    except subprocess.CalledProcessError:  # also for a commit that this clone lacks
+        return False
+    return True
 
 
 def _row(suite: Suite, record: Record) -> str:

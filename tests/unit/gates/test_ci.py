@@ -6,7 +6,7 @@ import subprocess
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from tests.gates import changes, ci, jobs, progress
+from tests.gates import changes, ci, jobs, progress, report
 from tests.gates.catalog import OWN, TURNS
 from tests.gates.suite import Suite
 
@@ -94,6 +94,32 @@ def test_every_edit_gives_the_source_another_identity(commit, tmp_path):
         identities.append(progress.source_identity())
     assert len(set(identities)) == 4
     assert progress.source_identity() == identities[-1]
+
+
+def test_a_report_leaves_the_identity_as_it_is(commit, tmp_path):
+    (tmp_path / progress.PAGE).parent.mkdir(parents=True)
+    commit({"tracked": "1", progress.PAGE: "not run"})
+    identity = progress.source_identity()
+    assert identity == changes.git("rev-parse", "HEAD").strip()
+    (tmp_path / progress.PAGE).write_text("passed")
+    assert progress.source_identity() == identity
+    commit({})
+    assert progress.source_identity() == identity
+    commit({"tracked": "2"})
+    assert progress.source_identity() == changes.git("rev-parse", "HEAD").strip()
+
+
+def test_the_result_of_an_older_commit_does_not_replace_a_row(commit, tmp_path, monkeypatch):
+    monkeypatch.setattr(report, "PAGE", tmp_path / "page.md")
+    report.PAGE.write_text(report.START + report.END)
+    commit({"tracked": "1"})
+    older = progress.Record(progress.source_identity(), passed={"long/a": 1})
+    commit({"tracked": "2"})
+    newer = progress.Record(progress.source_identity(), failed=["long/a"])
+    suites = [Suite("long", "a", command="true")]
+    assert "passed" in report.publish(suites, [older])[0]
+    assert "**failed**" in report.publish(suites, [newer, older])[0]
+    assert report.publish(suites, [older]) == []
 
 
 def test_each_own_suite_has_one_of_three_turns():

@@ -1,7 +1,6 @@
 """The queue's order and limits, and how the tiers end and resume."""
 
 import errno
-import json
 import os
 import sys
 import time
@@ -20,7 +19,7 @@ def own_results(tmp_path, monkeypatch):
     monkeypatch.setattr(job_queue, "RESULTS", tmp_path / "results")
     monkeypatch.setattr(job_queue, "ROOT", tmp_path)
     monkeypatch.setattr(job_queue, "POLL_SECONDS", 0.005)
-    monkeypatch.setattr(progress, "FILE", tmp_path / "results/release.json")
+    monkeypatch.setattr(progress, "FILE", tmp_path / "results/release.jsonl")
     monkeypatch.setattr(progress, "source_identity", lambda: "first")
     monkeypatch.setattr(jobs, "OWN_MOUNTS", ())
     monkeypatch.setattr(os, "geteuid", lambda: 0)
@@ -198,7 +197,20 @@ def test_the_release_tier_resumes_after_the_parts_that_passed_with_the_same_sour
     monkeypatch.setattr(progress, "source_identity", lambda: "second")
     assert not fails(monkeypatch, "release")
     assert (tmp_path / "runs").read_text().split()[4:] == ["1", "2", "3"]
-    assert json.loads(progress.FILE.read_text())["source"] == "second"
+    monkeypatch.setattr(progress, "source_identity", lambda: "first")
+    assert not fails(monkeypatch, "release")
+    assert len((tmp_path / "runs").read_text().split()) == 7
+    assert {record.source: record.failed for record in progress.saved()} == {"first": ["long/a 2/3"], "second": []}
+
+
+@pytest.mark.parametrize("damage", [b'{"source": "fir', b"[]", b"\xff", b'{"source": "first", "job": "long/a"}'])
+def test_a_damaged_line_loses_no_other_result(monkeypatch, tmp_path, damage):
+    tiers(monkeypatch, release=[Suite("long", "a", command="echo run >> runs", setup="")])
+    progress.FILE.parent.mkdir()
+    progress.FILE.write_bytes(damage)
+    assert not fails(monkeypatch, "release")
+    assert not fails(monkeypatch, "release")
+    assert (tmp_path / "runs").read_text() == "run\n"
 
 
 def test_a_pass_of_selected_tests_or_of_edited_source_is_no_pass_of_the_suite(monkeypatch, tmp_path):
@@ -208,7 +220,7 @@ def test_a_pass_of_selected_tests_or_of_edited_source_is_no_pass_of_the_suite(mo
     assert not fails(monkeypatch, "release")
     monkeypatch.delenv("PYTEST_ADDOPTS")
     monkeypatch.setattr(progress, "source_identity", lambda: "edited" if runs.read_text().count("run") == 2 else "first")
-    assert not fails(monkeypatch, "release")
+    assert fails(monkeypatch, "release")
     runs.write_text("")
     assert not fails(monkeypatch, "release")
     assert runs.read_text() == "run\n"
@@ -242,8 +254,17 @@ def test_the_report_shows_each_suites_last_result_and_hides_no_failure(monkeypat
     ]
 
 
+def test_a_suite_whose_set_up_fails_is_reported_as_failed(monkeypatch, tmp_path, page):
+    monkeypatch.setattr(runner, "ROOT", tmp_path)
+    monkeypatch.setattr(progress, "source_identity", lambda: "a" * 40)
+    tiers(monkeypatch, release=[Suite("long", "a", command="true", setup="absent")])
+    assert fails(monkeypatch, "release")
+    assert not fails(monkeypatch, "report")
+    assert "| `long/a` | **failed** | aaaaaaaa |" in page.read_text()
+
+
 def test_a_suite_that_was_interrupted_is_not_reported_as_passed(page):
-    report.publish([Suite("long", "a", command="true", parts=3)], progress.Record("c" * 40, {"long/a 1/3": 61}, version="1.0"))
+    report.publish([Suite("long", "a", command="true", parts=3)], [progress.Record("c" * 40, {"long/a 1/3": 61}, version="1.0")])
     assert "| `long/a` | 1 of 3 parts passed | cccccccc | 1.0 |  |" in page.read_text()
 
 
@@ -251,7 +272,7 @@ def test_a_suite_that_was_interrupted_is_not_reported_as_passed(page):
 def test_results_that_nobody_can_repeat_are_not_reported(page, source):
     before = page.read_text()
     with pytest.raises(report.NotPublishable):
-        report.publish([Suite("long", "a", command="true")], progress.Record(source, {"long/a": 1}))
+        report.publish([Suite("long", "a", command="true")], [progress.Record(source, {"long/a": 1})])
     assert page.read_text() == before
 
 
