@@ -1,4 +1,4 @@
-"""Creates and GETs with a service account's token, against kube-apiserver with etcd.
+"""Creates and GETs with a service account's token, against kube-apiserver with etcd, or with --release against release 700cb9c1.
 
 Both servers are up throughout and take turns. moorings runs its controllers and scheduler too, as it does by default.
 The account has a Role, so each request passes token authentication, RBAC, and priority and fairness.
@@ -6,6 +6,7 @@ The account has a Role, so each request passes token authentication, RBAC, and p
 
 from __future__ import annotations
 
+import argparse
 import tempfile
 from collections.abc import Callable
 from functools import partial
@@ -15,12 +16,14 @@ from typing import NamedTuple
 import orjson
 import uvloop
 
+from tests.upgrades import release
+
 from . import wrk
 from .api_load import FILLER, Load
 from .api_servers import Server, moorings, upstream
 from .rounds import alternate, compare
 
-PEER = "kube-apiserver with etcd"
+PROFILE = "{profile: default}"
 CORE, RBAC = "/api/v1/namespaces/default", "/apis/rbac.authorization.k8s.io/v1/namespaces/default"
 SECONDS = 2
 
@@ -54,19 +57,29 @@ class Client:
 
 
 def main() -> None:
-    """Measure and print. Each server's first round is a warm-up."""
-    with (
-        tempfile.TemporaryDirectory() as folder,
-        moorings(Path(folder, "ours"), lab="{profile: default}") as ours,
-        upstream(Path(folder, "theirs"), api_only=True) as theirs,
-    ):
-        clients = {"moorings": Client(ours), PEER: Client(theirs)}
-        for name, load, budget in (("API GETs", Client.gets, ">= 3 x"), ("API creates", Client.creates, ">= 2 x")):
-            sides = {side: partial(load, client) for side, client in clients.items()}
-            alternate(sides, rounds=1)
-            own, other = alternate(sides).values()
-            compare(name, "/s", [each.rate for each in own], PEER, [each.rate for each in other], budget=budget)
-            compare(f"{name}, CPU per request", "µs", [each.microseconds for each in own], PEER, [each.microseconds for each in other])
+    """Measure and print."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--release", action="store_true", help=f"compare with release {release.THIRD}")
+    given = parser.parse_args()
+    with tempfile.TemporaryDirectory() as folder, moorings(Path(folder, "ours"), lab=PROFILE) as ours:
+        if given.release:
+            python = release.command(release.install(release.THIRD))[0]
+            with moorings(Path(folder, "theirs"), lab=PROFILE, python=python) as theirs:
+                _measure(ours, theirs, f"release {release.THIRD}", gets_budget=">= 0.9 x", creates_budget=">= 0.9 x")
+        else:
+            with upstream(Path(folder, "theirs"), api_only=True) as theirs:
+                _measure(ours, theirs, "kube-apiserver with etcd", gets_budget=">= 3 x", creates_budget=">= 2 x")
+
+
+def _measure(ours: Server, theirs: Server, peer: str, *, gets_budget: str, creates_budget: str) -> None:
+    """Each server's first round is a warm-up."""
+    clients = {"moorings": Client(ours), peer: Client(theirs)}
+    for name, load, budget in (("API GETs", Client.gets, gets_budget), ("API creates", Client.creates, creates_budget)):
+        sides = {side: partial(load, client) for side, client in clients.items()}
+        alternate(sides, rounds=1)
+        own, other = alternate(sides).values()
+        compare(name, "/s", [each.rate for each in own], peer, [each.rate for each in other], budget=budget)
+        compare(f"{name}, CPU per request", "µs", [each.microseconds for each in own], peer, [each.microseconds for each in other])
 
 
 async def _account_token(server: Server) -> str:

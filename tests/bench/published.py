@@ -55,6 +55,7 @@ PUBLISHED = (
     Benchmark("storage", "storage", 35, WRITES),
     Benchmark("lab", "lab", 80, START),
     Benchmark("api", "api", 60, REQUESTS, upstream=("kube-apiserver", "etcd")),
+    Benchmark("api-release", "api --release", 60),
     Benchmark("simulated", "rollout simulated", 240),
     Benchmark("kwok", "rollout kwok --nodes 500 --replicas 1000", 90, upstream=("kwok",)),
     Benchmark("gateway", "gateway rates", 80),
