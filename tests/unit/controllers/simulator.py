@@ -13,12 +13,15 @@ import random
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
+from unittest import mock
 
 from moorings_core.client.resources import DEPLOYMENTS, NAMESPACES, PODS
 from moorings_core.controllers.framework import Cache, Controller, ControllerLoop
+from moorings_core.controllers.framework.controller_loop import Batch
 from moorings_core.ports.client import Create, Delete, ObjectList, Patch, Update
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, Forbidden, Invalid, NotFound, ServiceUnavailable
 from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.time_slice import TimeSlice
 
 START = datetime(2030, 1, 1, tzinfo=UTC)
 
@@ -231,7 +234,7 @@ class World:
 
     async def step(self, loop: ControllerLoop) -> bool:
         """One tick of one controller; return whether it did anything."""
-        batch = loop.plan()
+        batch = planned(loop)
         await loop.apply(batch)
         return bool(batch.keys)
 
@@ -279,7 +282,7 @@ class World:
     async def _crash_in_commit(self, rng: random.Random) -> None:
         """Some writes of a tick are done, then the process dies before it learns of any."""
         loop = rng.choice(self.loops)
-        batch = loop.plan()
+        batch = planned(loop)
         for _, result in batch.results:
             for intent in result.intents:
                 if rng.random() < 0.5:
@@ -288,6 +291,12 @@ class World:
                     except ApiError:
                         pass
         self.restart()
+
+
+def planned(loop: ControllerLoop) -> Batch:
+    """Plan a tick without its time slice, or the machine's load would decide which keys share a batch and its reads."""
+    with mock.patch.object(TimeSlice, "is_over", return_value=False):
+        return loop.plan()
 
 
 def at_once(executor: object, function: Callable, *arguments: object) -> asyncio.Future:
