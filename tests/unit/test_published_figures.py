@@ -23,7 +23,8 @@ def test_a_benchmark_replaces_only_its_own_table_and_headline():
     assert page.startswith(head)
     assert page.endswith(rest.partition(END)[2])
     readme = with_headlines(README.read_text(), page)
-    for text, row in ((page, ROW), (readme, "| API creates and GETs | 4,000 /s | peer | 2 x |")):
+    table = page.removeprefix(head).partition(END)[0]
+    for text, row in ((table, ROW), (readme, "| API creates and GETs | 4,000 /s | peer | 2 x |")):
         assert [line for line in text.splitlines() if line.startswith("| API ")] == [row]
         assert "Machine: a test's." in text
 
