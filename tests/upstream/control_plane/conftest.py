@@ -72,13 +72,16 @@ def on_moorings(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Driven]:
     file.write_text(FILE)
     watchdog = Watchdog(name)
     up = subprocess.Popen([*MOORINGS, "up", "-f", str(file), "--name", name, "--retain"], stderr=subprocess.PIPE)
+    cluster = Cluster(name)
     plane = None
     try:
         plane = ControlPlane(directory, keys(name, directory), PODS)
+        # Like upstream's, the server listens before the bootstrap roles exist, and the programs would log its refusals.
+        cluster.wait_for("the API", lambda: cluster.kubectl("get", "--raw", "/readyz"), START_SECONDS)
         plane.start()  # nodes become ready by upstream's controllers, which give them their ranges of addresses
         _, told = up.communicate(timeout=180)
         assert up.returncode == 0, told.decode()
-        yield Driven(Cluster(name), plane)
+        yield Driven(cluster, plane)
     finally:
         if plane is not None:
             plane.close()
