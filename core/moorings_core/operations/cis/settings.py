@@ -8,6 +8,7 @@ from moorings_core.api.identity_lease import address_of, list_live_leases, statu
 from moorings_core.client.resources import CONFIG_MAPS, NAMESPACES, NODES, PODS
 from moorings_core.config.parameters import declaration
 from moorings_core.limits import MAX_BODY_BYTES
+from moorings_core.operations import server_identity
 from moorings_core.ports import network
 from moorings_core.ports.findings import Failed, Skipped
 from moorings_core.ports.objects import Object
@@ -119,5 +120,7 @@ async def file_modes(target: Target) -> str:
     files = [file for pattern in patterns for file in target.data.glob(pattern)]
     if not files:
         raise Skipped(f"{target.data} has no server's files that this user can list: run this on a server, or give --data")
+    if mismatch := server_identity.mismatch(target.data, target.client):
+        raise Skipped(mismatch)
     require_none([str(file) for file in files if file.stat().st_mode & 0o077], "open to others", "chmod 600 them")
     return f"{len(files)} files with keys and logs are open to their owner alone"

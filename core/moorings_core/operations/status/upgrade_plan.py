@@ -29,6 +29,7 @@ from moorings_core.component_helpers.volume_moves import MOVED_FROM
 from moorings_core.config import ConfigError, cluster_map, installation, load_file, with_lab
 from moorings_core.config.validation import validate
 from moorings_core.health import cluster_findings
+from moorings_core.operations import server_identity
 from moorings_core.operations.admin_client import cluster_config
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
@@ -58,11 +59,13 @@ async def upgrade_plan(data: Path, client: HttpClient, *, is_on_server: bool = T
     except ConfigError as error:
         return [*found, *upgrade_findings.cluster_file(error, is_fatal=True)]
     pods = [pod async for pod in pages_of(client, PODS) if (pod["spec"].get("securityContext") or {}).get("sysctls")]
-    usage = await _usage(client, config, config_map["data"][cluster_map.FILE], data, nodes)
+    mismatch = server_identity.mismatch(data, client)
+    usage = await _usage(client, config, config_map["data"][cluster_map.FILE], None if mismatch else data, nodes)
+    store = [Finding("store", f"not tried: {mismatch}")] if mismatch else await _open_store(config, data, is_on_server)
     return [
         *found,
         *await asyncio.to_thread(_validate, config_map["data"][cluster_map.FILE]),
-        *await _open_store(config, data, is_on_server),
+        *store,
         *upgrade_findings.changes(config, nodes, pods),
         *required_actions(upgrade_findings.running_releases(servers, nodes), usage),
         *upgrade_findings.under_way(config_map, nodes, await _served(client, VOLUME_MOVES)),
@@ -98,7 +101,7 @@ async def _open_store(config: ClusterConfig, data: Path, is_on_server: bool) -> 
         return [Finding.failed("store", "this release can't open it", str(error))]
 
 
-async def _usage(client: Client, config: ClusterConfig, text: str, data: Path, nodes: Sequence[Object]) -> Usage:
+async def _usage(client: Client, config: ClusterConfig, text: str, data: Path | None, nodes: Sequence[Object]) -> Usage:
     claims = await _served(client, PERSISTENT_VOLUME_CLAIMS)
     policies = [policy for version in CLUSTER_NETWORK_POLICIES for policy in await _served(client, version)]
     services = await _served(client, SERVICES)
@@ -118,7 +121,7 @@ async def _usage(client: Client, config: ClusterConfig, text: str, data: Path, n
     )
     return Usage(
         config,
-        store=_store_in_use(config, data),
+        store=_store_in_use(config, data) if data else config.server.store.backend,
         is_lab=with_lab(text) == text,
         moved_volumes=_names(claim for claim in claims if _has_annotation(claim, MOVED_FROM)),
         cluster_policies=_names(policies),

@@ -1,0 +1,41 @@
+"""Commands that read both the API and a server's files don't judge one cluster by the files of another."""
+
+import base64
+import json
+import sys
+
+import pytest
+import yaml
+
+from moorings_labs.cluster import run
+
+
+def verdicts(kubeconfig, data):
+    """Return what `upgrade plan` says about the store, and the row of `cis` about files."""
+    moorings = [sys.executable, "-m", "moorings_core.cli"]
+    places = ["--kubeconfig", str(kubeconfig), "--data", str(data)]
+    plan = run([*moorings, "upgrade", "plan", *places]).stdout
+    (store,) = [line for line in plan.splitlines() if "store" in line.split()[:2]]
+    rows = json.loads(run([*moorings, "cis", *places, "-o", "json"], check=False).stdout)
+    (files,) = [row for row in rows if row["name"] == "file modes"]
+    return store, files
+
+
+@pytest.mark.slow
+def test_the_files_of_another_cluster_are_not_judged(server, own_server):
+    own_server.start()
+    store, files = verdicts(server.data / "pki/admin.kubeconfig", own_server.data)
+    assert f"not tried: {own_server.data} may be another cluster's" in store
+    assert files["result"] == "SKIP"
+    assert "may be another cluster's" in files["text"]
+
+
+@pytest.mark.slow
+def test_the_own_files_are_judged_with_a_bundle_that_windows_has_saved(server, tmp_path):
+    config = yaml.safe_load((server.data / "pki/admin.kubeconfig").read_text())
+    bundle = (server.data / "pki/front-proxy/ca.crt").read_bytes() + (server.data / "pki/ca.crt").read_bytes()
+    config["clusters"][0]["cluster"]["certificate-authority-data"] = base64.b64encode(bundle.replace(b"\n", b"\r\n")).decode()
+    (tmp_path / "config").write_text(yaml.safe_dump(config))
+    store, files = verdicts(tmp_path / "config", server.data)
+    assert "sqlite opens with this release" in store
+    assert files["result"] == "PASS"
