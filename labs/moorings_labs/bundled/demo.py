@@ -9,6 +9,8 @@ import os
 import shlex
 import subprocess
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 from moorings_core import programs
@@ -59,6 +61,27 @@ def demo(lab: Cluster) -> None:
     done = programs.run(command, input=text.encode(), stdout=None, stderr=None, timeout=programs.NO_LIMIT, check=False)  # it limits itself
     if done.returncode:
         raise NotUp("the lab did not come up")
+    with notice_if_interrupted(lab.name):
+        _tour(lab)
+    say("\nThe lab is yours. Try:")
+    say(f"  export PATH={shlex.quote(str(Path(sys.executable).parent))}:$PATH KUBECONFIG={shlex.quote(str(lab.kubeconfig))}")
+    say(f"  kubectl get pods -o wide\n  moorings status --name {lab.name}\n  moorings swap network routed --name {lab.name}")
+    say("  moorings examples")
+    say("  moorings demo --like gce --like metal    # a shop on simulated GCE and on bare metal; needs the extra `like`")
+    say(f"and when you are done:\n  moorings down {lab.name}")
+
+
+@contextmanager
+def notice_if_interrupted(name: str) -> Iterator[None]:
+    """Say that a lab outlives Ctrl-C."""
+    try:
+        yield
+    except KeyboardInterrupt:
+        say(f"\nThe lab {name} keeps running: `moorings down {name}` deletes it")
+        raise
+
+
+def _tour(lab: Cluster) -> None:
     with step("kubectl apply of the example hello, and wait"):
         lab.kubectl("apply", "-f", str(place("examples") / "hello"))
         lab.kubectl("rollout", "status", "deployment/hello", "--timeout=60s")
@@ -68,12 +91,6 @@ def demo(lab: Cluster) -> None:
     _job(lab)
     _volume(lab)
     _rolling_update(lab)
-    say("\nThe lab is yours. Try:")
-    say(f"  export PATH={shlex.quote(str(Path(sys.executable).parent))}:$PATH KUBECONFIG={shlex.quote(str(lab.kubeconfig))}")
-    say(f"  kubectl get pods -o wide\n  moorings status --name {lab.name}\n  moorings swap network routed --name {lab.name}")
-    say("  moorings examples")
-    say("  moorings demo --like gce --like metal    # a shop on simulated GCE and on bare metal; needs the extra `like`")
-    say(f"and when you are done:\n  moorings down {lab.name}")
 
 
 def _pods(lab: Cluster) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Sequence
+from contextlib import ExitStack
 
 from moorings_core import programs
 from moorings_core.terminal.progress import say, step
@@ -12,7 +13,7 @@ from moorings_labs.cluster import Cluster
 from moorings_labs.host import kubectl_program
 
 from .bundled_files import place
-from .demo import NotShown, NotUp
+from .demo import NotShown, NotUp, notice_if_interrupted
 
 ZONE = r"topology\.kubernetes\.io/zone"
 COLUMNS = f"custom-columns=NODE:.metadata.name,ZONE:.metadata.labels.{ZONE},PROVIDER:.spec.providerID"
@@ -22,13 +23,15 @@ VOLUMES = "custom-columns=CLAIM:.spec.claimRef.name,DRIVER:.spec.csi.driver,SIZE
 def demo(name: str, platforms: Sequence[str]) -> None:
     """Create the lab NAME-PLATFORM for each platform, and leave them up. Raises MooringsError."""
     kubectl_program.require()
-    for like in platforms:
-        say(f"\nThe shop on a platform like {like}")
-        lab = Cluster(f"{name}-{like}")
-        command = [sys.executable, "-m", "moorings_core.cli", "up", lab.name, "--like", like]  # it limits itself
-        if programs.run(command, stdin=None, stdout=None, stderr=None, timeout=programs.NO_LIMIT, check=False).returncode:
-            raise NotUp("the lab did not come up")
-        _show_shop(lab)
+    with ExitStack() as running:
+        for like in platforms:
+            say(f"\nThe shop on a platform like {like}")
+            lab = Cluster(f"{name}-{like}")
+            command = [sys.executable, "-m", "moorings_core.cli", "up", lab.name, "--like", like]  # it limits itself
+            if programs.run(command, stdin=None, stdout=None, stderr=None, timeout=programs.NO_LIMIT, check=False).returncode:
+                raise NotUp("the lab did not come up")
+            running.enter_context(notice_if_interrupted(lab.name))
+            _show_shop(lab)
     say("\nWhen you are done:\n" + "\n".join(f"  moorings down {name}-{like}" for like in platforms))
 
 
