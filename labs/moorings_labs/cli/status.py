@@ -35,6 +35,9 @@ def status(name: str | None, output: str) -> None:
     if faults and output in ("table", "wide"):
         click.echo()
         show(output, {}, list(map(listing.row, faults)), listing.WIDE_COLUMNS if output == "wide" else listing.COLUMNS)
+    affected = {node for fault in faults for node in fault.nodes}
+    if output in ("table", "wide") and (advice := lab_status.power_advice(lab, affected)):
+        say(advice)
     for problem in listing.problems(lab):
         say(f"warning: {problem}")
     if egress.condition(lab.layout) == egress.DOWN:

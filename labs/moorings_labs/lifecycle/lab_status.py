@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 from moorings_core.client.http import HttpClient
 from moorings_core.client.paging import pages_of
@@ -81,6 +81,17 @@ async def status(lab: Lab, *, count_pods: bool = True) -> list[dict[str, str | i
         for plan in lab.plans
     ]
     return [*machines, *(_of_group(group.names, ready, pods) for group in lab.config.lab.simulated)]
+
+
+def power_advice(lab: Lab, under_fault: Collection[str]) -> str:
+    """Return how to start the nodes that are off, or "". Those under a fault are left to it."""
+    nodes = [node for node, _ in lab.state.nodes]
+    stopped = [node for node in nodes if node not in under_fault and not node_processes.pid_of(lab.layout, node)]
+    if not stopped or lab.state.incomplete:
+        return ""
+    if stopped == nodes:
+        return f"the lab is off: `moorings up {lab.state.name}` starts it"
+    return "\n".join(f"{node} is off: `moorings node start {lab.state.name}/{node}` starts it" for node in stopped)
 
 
 def _warn_of_short_grace(lab: Lab, ready: Mapping[str, bool]) -> None:

@@ -83,6 +83,20 @@ def test_up_twice_changes_nothing_and_down_leaves_nothing(small):
     assert run([*MOORINGS, "status", "--name", name], check=False).returncode == 4
 
 
+def test_status_says_how_to_start_what_is_off(small):
+    name, file = small
+    up(name, file)
+    lab = Cluster(name)
+    assert lab.moorings("status").stderr == ""
+    with lab.fault("kill", "node-1"):
+        assert "is off" not in lab.moorings("status").stderr
+    lab.moorings("node", "poweroff", "node-1")
+    assert lab.moorings("status").stderr == f"node-1 is off: `moorings node start {name}/node-1` starts it\n"
+    assert lab.moorings("status", "-o", "json").stderr == ""
+    lab.moorings("node", "poweroff", "server")
+    assert lab.moorings("status").stderr == f"the lab is off: `moorings up {name}` starts it\n"
+
+
 def test_when_up_returns_the_scheduler_can_give_a_claim_to_every_node(small):
     name, file = small
     file.write_text("lab: {profile: fast, nodes: [{name: server, roles: [server]}, {count: 2}]}\n")
