@@ -63,7 +63,7 @@ def main() -> None:
     given = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder, moorings(Path(folder, "ours"), lab=PROFILE) as ours:
         if given.release:
-            python = release.command(release.install(release.THIRD))[0]
+            python = release.python(release.THIRD)
             with moorings(Path(folder, "theirs"), lab=PROFILE, python=python) as theirs:
                 _measure(ours, theirs, f"release {release.THIRD}", gets_budget=">= 0.9 x", creates_budget=">= 0.9 x")
         else:

@@ -41,7 +41,7 @@ def main() -> None:
     parser.add_argument("--nodes", type=int, default=5000)
     parser.add_argument("--replicas", type=int, default=10_000)
     given = parser.parse_args()
-    pythons = {"moorings": sys.executable, PEER: release.command(release.install(release.THIRD))[0]}
+    pythons = {"moorings": sys.executable, PEER: release.python(release.THIRD)}
     rounds = alternate({side: partial(measure, given.case, python, given.nodes, given.replicas) for side, python in pythons.items()})
     own = rounds["moorings"]
     other = rounds[PEER]

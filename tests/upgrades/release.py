@@ -49,6 +49,11 @@ def is_in_history() -> bool:
     return subprocess.run(["git", "cat-file", "-e", COMMIT], cwd=ROOT, capture_output=True, check=False).returncode == 0
 
 
+def python(commit: str) -> str:
+    """Return the interpreter of a release, which is installed if need be."""
+    return str(install(commit) / "bin/python")
+
+
 def command(environment: Path) -> list[str]:
     """Return the words that start `moorings` of an environment."""
     return [str(environment / "bin/python"), "-m", "moorings_core.cli"]

@@ -79,7 +79,7 @@ async def test_an_upgrade_and_a_downgrade_change_the_table_in_place(lab, proxy):
     address = lab.pod()[1]
     lab.pod()
     lab.serve("p1")
-    released_sync = [release.install("700cb9c1") / "bin/python", "-I", "-c", RELEASED_SYNC, lab.node, address]
+    released_sync = [release.python(release.THIRD), "-I", "-c", RELEASED_SYNC, lab.node, address]
     await asyncio.to_thread(subprocess.run, released_sync, check=True)
     tables = listed(lab, "table")
     await proxy.sync({WEB: entry(address, affinity=60)})
