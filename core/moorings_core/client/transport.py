@@ -12,7 +12,8 @@ import socket
 import ssl
 from abc import ABC, abstractmethod
 from collections import deque
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from typing import NamedTuple, Protocol
 
 import httptools
@@ -102,6 +103,20 @@ class _Parser(Protocol):
     def should_keep_alive(self) -> bool: ...
 
 
+@contextmanager
+def explaining_handshake() -> Iterator[None]:
+    """Give a text to the error for a peer that closes before TLS is set up. Source: asyncio/sslproto.py, eof_received.
+
+    A tunnel to a pod's port on which nothing listens ends that way, too.
+    """
+    try:
+        yield
+    except ConnectionResetError as error:
+        if error.args:
+            raise
+        raise ConnectionResetError("the connection was closed before the TLS handshake was complete") from error
+
+
 class Connection:
     """One TCP or TLS connection to an endpoint."""
 
@@ -116,12 +131,13 @@ class Connection:
         """Connect. Raises OSError (ssl.SSLError among them), TimeoutError after CONNECT_TIMEOUT."""
         context = endpoint.tls() if endpoint.tls else None
         name = (endpoint.server_name or endpoint.host) if context else None
-        async with asyncio.timeout(CONNECT_TIMEOUT):
-            if endpoint.dial is not None:
-                sock = await endpoint.dial()
-                return cls(*await asyncio.open_connection(sock=sock, limit=MAX_HEAD_BYTES, ssl=context, server_hostname=name))
-            host, port = endpoint.host, endpoint.port
-            reader, writer = await asyncio.open_connection(host, port, limit=MAX_HEAD_BYTES, ssl=context, server_hostname=name)
+        with explaining_handshake():
+            async with asyncio.timeout(CONNECT_TIMEOUT):
+                if endpoint.dial is not None:
+                    sock = await endpoint.dial()
+                    return cls(*await asyncio.open_connection(sock=sock, limit=MAX_HEAD_BYTES, ssl=context, server_hostname=name))
+                host, port = endpoint.host, endpoint.port
+                reader, writer = await asyncio.open_connection(host, port, limit=MAX_HEAD_BYTES, ssl=context, server_hostname=name)
         detect_dead_peers(writer.get_extra_info("socket"))
         return cls(reader, writer)
 

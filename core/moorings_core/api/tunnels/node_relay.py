@@ -16,7 +16,7 @@ from functools import partial
 from urllib.parse import quote
 
 from moorings_core.bounded_cache import BoundedCache
-from moorings_core.client.transport import VALUE, Dial, InvalidRequest, request_head
+from moorings_core.client.transport import VALUE, Dial, InvalidRequest, explaining_handshake, request_head
 from moorings_core.http.message import Request, Response
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, BadRequest, NotFound, ServiceUnavailable
@@ -154,11 +154,12 @@ class NodeRelay:
     async def _dial(self, endpoint: Endpoint) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
         name = endpoint.server_name or endpoint.host if endpoint.tls else None
         try:
-            async with asyncio.timeout(DIAL_SECONDS):
-                if endpoint.dial is not None:
-                    sock = await endpoint.dial()
-                    return await asyncio.open_connection(sock=sock, ssl=endpoint.tls, server_hostname=name, limit=CHUNK)
-                return await asyncio.open_connection(endpoint.host, endpoint.port, ssl=endpoint.tls, server_hostname=name, limit=CHUNK)
+            with explaining_handshake():
+                async with asyncio.timeout(DIAL_SECONDS):
+                    if endpoint.dial is not None:
+                        sock = await endpoint.dial()
+                        return await asyncio.open_connection(sock=sock, ssl=endpoint.tls, server_hostname=name, limit=CHUNK)
+                    return await asyncio.open_connection(endpoint.host, endpoint.port, ssl=endpoint.tls, server_hostname=name, limit=CHUNK)
         except (OSError, TimeoutError) as error:
             text = f"error dialing backend: dial tcp {endpoint.host}:{endpoint.port}: {str(error) or 'timed out'}"
             raise ApiError(text, code=500) from error
