@@ -29,7 +29,12 @@ def test_a_service_has_an_address_that_answers_from_outside(lab, namespace, prog
         load(Image((f"quay.io/metallb/{name}:v0.16.2",), (), (f"/{name}",), {name: program(f"metallb-{name}")}))
     install("metallb", program("metallb-controller").with_name("metallb-controller-chart"), "metallb-system", VALUES)
     address = places.layout(lab).address(190)
-    lab.apply(POOL.format(address=address), "metallb-system")
+    pool = POOL.format(address=address)
+    # The controller is Ready before it has made its webhook's certificate. Source: its internal/k8s/k8s.go.
+    lab.wait_for(
+        "the webhook", lambda: lab.kubectl("create", "--dry-run=server", "-n", "metallb-system", "-f", "-", stdin=pool), timeout=90
+    )
+    lab.apply(pool, "metallb-system")
     ports = [{"port": 7, "targetPort": 7777}]
     spec = {"type": "LoadBalancer", "loadBalancerClass": CLASS, "selector": {"app": "echo"}, "ports": ports}
     lab.apply(places.web("echo", one="node-1"), namespace)
