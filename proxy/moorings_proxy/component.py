@@ -19,7 +19,7 @@ from moorings_core.log import get_logger
 from moorings_core.monitoring.metrics import register_source
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Key, Object
-from moorings_core.ports.proxy import Delta, NodePortProxy, Proxy, ProxyError, ProxySettings, ServiceEntry
+from moorings_core.ports.proxy import Delta, NodePortProxy, PreparingProxy, Proxy, ProxyError, ProxySettings, ServiceEntry
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.supervise import until
 
@@ -163,6 +163,8 @@ class ProxyComponent:
     async def _start(self, proxy: Proxy) -> None:
         for informer in (self._services, self._slices, self._nodes, self._cidrs):
             await informer.synced(timeout=3600)
+        if isinstance(proxy, PreparingProxy):
+            await proxy.prepare()
         await self._take_ranges(proxy)
         await self._pass_nodes(proxy)
         self._look_around()
@@ -175,6 +177,8 @@ class ProxyComponent:
         started = time.monotonic()
         await proxy.sync(table)
         self._served = table
+        if self._dirty:  # in a swap, the other proxy has already dropped these endpoints, so their pods are free to end
+            await self._sync_changes(proxy)
         flushed = await proxy.flush_conntrack(table)
         await self._health.serve(table)
         self._keeping_up.synced()
@@ -204,36 +208,39 @@ class ProxyComponent:
         while True:
             await self._woken.wait()
             await asyncio.sleep(COALESCE)
-            self._woken.clear()
-            dirty, self._dirty = self._dirty, set()
-            changes, self._changes = self._changes, []
-            started = time.monotonic()
-            try:
-                await self._take_ranges(proxy)
-                if self._has_new_addresses:
-                    await self._pass_nodes(proxy)
-                delta = self._delta(dirty)
-                if not delta:
-                    problems.clear("proxy", "sync")
-                    self._keeping_up.synced()
-                    self._observer.synced(0, full=False, delta={}, changes=())
-                    continue
-                await proxy.change(delta)
-                self._took(delta)
-                await proxy.flush_conntrack(delta)
-                await self._health.serve(delta)
+            await self._sync_changes(proxy)
+
+    async def _sync_changes(self, proxy: Proxy) -> None:
+        self._woken.clear()
+        dirty, self._dirty = self._dirty, set()
+        changes, self._changes = self._changes, []
+        started = time.monotonic()
+        try:
+            await self._take_ranges(proxy)
+            if self._has_new_addresses:
+                await self._pass_nodes(proxy)
+            delta = self._delta(dirty)
+            if not delta:
                 problems.clear("proxy", "sync")
                 self._keeping_up.synced()
-                self._observer.synced(time.monotonic() - started, full=False, delta=delta, changes=changes)
-            except (ProxyError, OSError) as error:
-                log.error("syncing Services failed, retrying", services=len(dirty), error=str(error), retry=RETRY)
-                problems.report("proxy", f"changes of Services are not applied: {error}", topic="sync")
-                self._observer.failed()
-                self._dirty |= dirty
-                self._has_new_addresses = True
-                self._changes[:0] = changes
-                await asyncio.sleep(RETRY)
-                self._woken.set()
+                self._observer.synced(0, full=False, delta={}, changes=())
+                return
+            await proxy.change(delta)
+            self._took(delta)
+            await proxy.flush_conntrack(delta)
+            await self._health.serve(delta)
+            problems.clear("proxy", "sync")
+            self._keeping_up.synced()
+            self._observer.synced(time.monotonic() - started, full=False, delta=delta, changes=changes)
+        except (ProxyError, OSError) as error:
+            log.error("syncing Services failed, retrying", services=len(dirty), error=str(error), retry=RETRY)
+            problems.report("proxy", f"changes of Services are not applied: {error}", topic="sync")
+            self._observer.failed()
+            self._dirty |= dirty
+            self._has_new_addresses = True
+            self._changes[:0] = changes
+            await asyncio.sleep(RETRY)
+            self._woken.set()
 
     async def _heal(self, proxy: Proxy) -> None:
         while True:

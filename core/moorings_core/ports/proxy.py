@@ -175,6 +175,14 @@ class NodePortProxy(Protocol):
 
 
 @runtime_checkable
+class PreparingProxy(Protocol):
+    """A `Proxy` with slow work that needs no table. Done within `sync`, that work would let the table go stale."""
+
+    async def prepare(self) -> None:
+        """Do that work, without a change to any traffic's destination. `sync` also has to work without this call. Raises ProxyError."""
+
+
+@runtime_checkable
 class StandaloneProxy(Protocol):
     """A proxy backend that also runs without an agent: `moorings proxy`."""
 

@@ -62,13 +62,17 @@ class EbpfProxy(NftablesProxy):
     def _make_families(self) -> Sequence[FamilyTable]:
         return [FamilyTable(Ruleset(f, TABLE), self._settings, self._connection, self._commands) for f in (wire.IPV4, wire.IPV6)]
 
-    async def sync(self, table: Table) -> None:
-        """Serve exactly this table. Raises ProxyError, with nothing touched, where the programs can't be made or loaded."""
+    async def prepare(self) -> None:
+        """Compile and load the programs, which translate nothing while their maps are empty. Raises ProxyError."""
         try:
             await run_to_completion(self._clear_short_cut)
             await run_to_completion(self._hooks.open)
         except (ProxyError, OSError) as error:
             raise ProxyError(f"the proxy backend ebpf can't work here: {error}") from error
+
+    async def sync(self, table: Table) -> None:
+        """Serve exactly this table. Raises ProxyError, with nothing touched, where the programs can't be made or loaded."""
+        await self.prepare()
         await super().sync(table)
         async with self._turn:
             await run_to_completion(self._fill)

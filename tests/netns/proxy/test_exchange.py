@@ -20,13 +20,13 @@ from moorings_core.ports.proxy import BACKEND, ERROR, ProxyError
 from moorings_core.swaps.services.node import ProxySwap
 from moorings_proxy import component
 from moorings_proxy.component import ProxyComponent
-from moorings_proxy.ebpf import EbpfProxy
+from moorings_proxy.ebpf import EbpfProxy, compiler
 from moorings_proxy.ebpf.compiler import missing
 from moorings_proxy.ipvs import IpvsProxy
 from moorings_proxy.nftables import NftablesProxy
 from moorings_proxy.nftables.family_table import FamilyTable
 from moorings_proxy.nftables.ruleset import Ruleset
-from moorings_testing import netlab
+from moorings_testing import netlab, until
 
 pytestmark = pytest.mark.netns
 CONFIG = ClusterConfig(network=NetworkConfig(pod_cidrs=("10.64.0.0/16",)), services=ServicesConfig(cidrs=("10.96.0.0/16",)))
@@ -135,13 +135,14 @@ class Traffic:
     def __init__(self, lab, where: str) -> None:
         self.lost: list[str] = []
         self.answered = 0
+        self.servers: set[str] = set()
         self._stop = threading.Event()
         self._threads = [threading.Thread(target=self._ask, args=(ask, where)) for ask in (lab.tcp, lab.udp)]
 
     def _ask(self, ask, where: str) -> None:
         while not self._stop.is_set():
             try:
-                ask(where, VIP, 80, 5)
+                self.servers.add(ask(where, VIP, 80, 5).split()[0])
                 self.answered += 1
             except OSError as error:
                 self.lost.append(repr(error))
@@ -206,6 +207,38 @@ async def test_a_proxy_is_exchanged_and_back_under_traffic_without_a_lost_connec
         while {f"table ip {MADE[other].table}", f"table ip6 {MADE[other].table}"} & await tables(lab):
             await asyncio.sleep(0.1)  # an ARP table stays as long as the routes do: until ip_vs forgets the last flow, minutes later
         assert "table ip moorings_proxy" in await tables(lab)
+
+
+@pytest.mark.parametrize("other", ["ebpf"], indirect=True)
+async def test_an_endpoint_that_leaves_while_the_programs_are_compiled_gets_no_more_traffic(lab, client, cgroup, monkeypatch) -> None:
+    build = compiler.build
+    has_begun, may_finish = threading.Event(), threading.Event()
+
+    def slow_build() -> bytes:
+        has_begun.set()
+        may_finish.wait(60)
+        return build()
+
+    async def has_only_new_endpoint() -> bool:
+        return (await asyncio.to_thread(lab.tcp, "p3", VIP, 80, 5)).startswith("p2")
+
+    monkeypatch.setattr(compiler, "build", slow_build)
+    pods = [lab.pod() for _ in range(3)]
+    lab.serve("p1")
+    lab.serve("p2")
+    await populate(client, pods[0][1])
+    async with exchanging(client, lab, cgroup):
+        await says(client, BACKEND, "nftables")
+        await client.update(CONFIG_MAPS, config_map("ebpf"))
+        await until(has_begun.is_set, "the compiler runs")
+        await client.patch(ENDPOINT_SLICES, "web-1", "default", {"endpoints": [{"addresses": [pods[1][1]], "nodeName": "n1"}]})
+        await until(has_only_new_endpoint, "the old proxy has the change")
+        with Traffic(lab, "p3") as traffic:
+            may_finish.set()
+            await says(client, BACKEND, "ebpf")
+        await client.update(CONFIG_MAPS, config_map("nftables"))
+        await says(client, BACKEND, "nftables")
+    assert traffic.servers == {"p2"}
 
 
 @pytest.mark.parametrize("backend", REASONS)
