@@ -12,8 +12,7 @@ import socket
 import ssl
 from abc import ABC, abstractmethod
 from collections import deque
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from typing import NamedTuple, Protocol
 
 import httptools
@@ -103,14 +102,19 @@ class _Parser(Protocol):
     def should_keep_alive(self) -> bool: ...
 
 
-@contextmanager
-def explaining_handshake() -> Iterator[None]:
-    """Give a text to the error for a peer that closes before TLS is set up. Source: asyncio/sslproto.py, eof_received.
+async def open_streams(endpoint: Endpoint, limit: int) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+    """Connect. limit: the reader's buffer. Raises OSError (ssl.SSLError among them), TimeoutError after CONNECT_TIMEOUT.
 
+    asyncio's error for a peer that closes before TLS is set up has no text (asyncio/sslproto.py, eof_received), so it gets one.
     A tunnel to a pod's port on which nothing listens ends that way, too.
     """
+    context = endpoint.tls() if endpoint.tls else None
+    name = (endpoint.server_name or endpoint.host) if context else None
     try:
-        yield
+        async with asyncio.timeout(CONNECT_TIMEOUT):
+            if endpoint.dial is not None:
+                return await asyncio.open_connection(sock=await endpoint.dial(), limit=limit, ssl=context, server_hostname=name)
+            return await asyncio.open_connection(endpoint.host, endpoint.port, limit=limit, ssl=context, server_hostname=name)
     except ConnectionResetError as error:
         if error.args:
             raise
@@ -129,16 +133,9 @@ class Connection:
     @classmethod
     async def open(cls, endpoint: Endpoint) -> Connection:
         """Connect. Raises OSError (ssl.SSLError among them), TimeoutError after CONNECT_TIMEOUT."""
-        context = endpoint.tls() if endpoint.tls else None
-        name = (endpoint.server_name or endpoint.host) if context else None
-        with explaining_handshake():
-            async with asyncio.timeout(CONNECT_TIMEOUT):
-                if endpoint.dial is not None:
-                    sock = await endpoint.dial()
-                    return cls(*await asyncio.open_connection(sock=sock, limit=MAX_HEAD_BYTES, ssl=context, server_hostname=name))
-                host, port = endpoint.host, endpoint.port
-                reader, writer = await asyncio.open_connection(host, port, limit=MAX_HEAD_BYTES, ssl=context, server_hostname=name)
-        detect_dead_peers(writer.get_extra_info("socket"))
+        reader, writer = await open_streams(endpoint, MAX_HEAD_BYTES)
+        if endpoint.dial is None:
+            detect_dead_peers(writer.get_extra_info("socket"))
         return cls(reader, writer)
 
     @property

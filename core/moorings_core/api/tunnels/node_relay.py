@@ -16,7 +16,8 @@ from functools import partial
 from urllib.parse import quote
 
 from moorings_core.bounded_cache import BoundedCache
-from moorings_core.client.transport import VALUE, Dial, InvalidRequest, explaining_handshake, request_head
+from moorings_core.client import transport
+from moorings_core.client.transport import VALUE, Dial, InvalidRequest, request_head
 from moorings_core.http.message import Request, Response
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, BadRequest, NotFound, ServiceUnavailable
@@ -26,7 +27,6 @@ from moorings_core.ports.sites import nat_address
 
 log = get_logger(__name__)
 AGENT_PORT = 10250
-DIAL_SECONDS = 10.0
 HEAD_SECONDS = 60.0
 CHUNK = 256 * 1024
 CONFIRMED_SECONDS, CONFIRMED = 600.0, 4096
@@ -152,14 +152,11 @@ class NodeRelay:
         return Response(status, headers=kept, stream=_body(reader, writer, headers), repeated=repeated)
 
     async def _dial(self, endpoint: Endpoint) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-        name = endpoint.server_name or endpoint.host if endpoint.tls else None
+        context = endpoint.tls
+        tls = (lambda: context) if context else None
+        target = transport.Endpoint(endpoint.host, endpoint.port, tls, endpoint.server_name, endpoint.dial)
         try:
-            with explaining_handshake():
-                async with asyncio.timeout(DIAL_SECONDS):
-                    if endpoint.dial is not None:
-                        sock = await endpoint.dial()
-                        return await asyncio.open_connection(sock=sock, ssl=endpoint.tls, server_hostname=name, limit=CHUNK)
-                    return await asyncio.open_connection(endpoint.host, endpoint.port, ssl=endpoint.tls, server_hostname=name, limit=CHUNK)
+            return await transport.open_streams(target, CHUNK)
         except (OSError, TimeoutError) as error:
             text = f"error dialing backend: dial tcp {endpoint.host}:{endpoint.port}: {str(error) or 'timed out'}"
             raise ApiError(text, code=500) from error
