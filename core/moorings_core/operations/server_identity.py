@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 
 from moorings_core.client.http import HttpClient
@@ -10,10 +11,13 @@ from moorings_core.pki.trust_bundle import certificates_of
 
 def mismatch(data: Path, client: HttpClient) -> str:
     """Return why the directory may be another cluster's, or "". One common CA is enough, because a rotation adds another."""
-    try:
-        authorities = _certificates((data / "pki/ca.crt").read_bytes())
-    except OSError:  # callers report a directory that they can't read
+    if not os.path.isdir(data / "pki"):  # callers report that there are no files to judge
         return ""
+    file = data / "pki/ca.crt"
+    try:
+        authorities = _certificates(file.read_bytes())
+    except OSError as error:
+        return f"{data} may be another cluster's, since {file} can't be read: {error.strerror}"
     trusted = client.credentials.ca
     if trusted and authorities & _certificates(trusted.read()):
         return ""

@@ -31,6 +31,17 @@ def test_the_files_of_another_cluster_are_not_judged(server, own_server):
 
 
 @pytest.mark.slow
+def test_files_without_a_ca_are_not_judged(server, tmp_path):
+    (tmp_path / "pki").mkdir()
+    (tmp_path / "pki/ca.key").touch(0o600)
+    store, files = verdicts(server.data / "pki/admin.kubeconfig", tmp_path)
+    reason = f"{tmp_path}/pki/ca.crt can't be read: No such file or directory"
+    assert reason in store
+    assert files["result"] == "SKIP"
+    assert reason in files["text"]
+
+
+@pytest.mark.slow
 def test_the_own_files_are_judged_with_a_bundle_that_windows_has_saved(server, tmp_path):
     config = yaml.safe_load((server.data / "pki/admin.kubeconfig").read_text())
     bundle = (server.data / "pki/front-proxy/ca.crt").read_bytes() + (server.data / "pki/ca.crt").read_bytes()

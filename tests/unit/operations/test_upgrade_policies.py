@@ -76,9 +76,9 @@ def test_an_object_is_named_only_if_it_may_stop_working(objects, expected):
 
 
 @pytest.mark.slow
-async def test_the_plan_reads_the_objects_and_names_them_until_the_upgrade(tmp_path):
+async def test_the_plan_reads_the_objects_and_names_them_until_the_upgrade():
     async with in_memory_api() as api:
         await api.create(POD, SERVICE, INGRESS, policy("ingress"))
-        usage = await _usage(api.client, ClusterConfig(), "", tmp_path, [NODE])
+        usage = await _usage(api.client, ClusterConfig(), "", "sqlite", [NODE])
     assert any("Ingress default/web has backends" in action.text for action in required_actions([THIRD_VERSION], usage))
     assert not list(required_actions([VERSION], usage))

@@ -59,13 +59,17 @@ async def upgrade_plan(data: Path, client: HttpClient, *, is_on_server: bool = T
     except ConfigError as error:
         return [*found, *upgrade_findings.cluster_file(error, is_fatal=True)]
     pods = [pod async for pod in pages_of(client, PODS) if (pod["spec"].get("securityContext") or {}).get("sysctls")]
-    mismatch = server_identity.mismatch(data, client)
-    usage = await _usage(client, config, config_map["data"][cluster_map.FILE], None if mismatch else data, nodes)
-    store = [Finding("store", f"not tried: {mismatch}")] if mismatch else await _open_store(config, data, is_on_server)
+    if mismatch := server_identity.mismatch(data, client):
+        store = config.server.store.backend
+        store_findings = [Finding("store", f"not tried: {mismatch}")]
+    else:
+        store = _store_in_use(config, data)
+        store_findings = await _open_store(config, data, is_on_server)
+    usage = await _usage(client, config, config_map["data"][cluster_map.FILE], store, nodes)
     return [
         *found,
         *await asyncio.to_thread(_validate, config_map["data"][cluster_map.FILE]),
-        *store,
+        *store_findings,
         *upgrade_findings.changes(config, nodes, pods),
         *required_actions(upgrade_findings.running_releases(servers, nodes), usage),
         *upgrade_findings.under_way(config_map, nodes, await _served(client, VOLUME_MOVES)),
@@ -101,7 +105,7 @@ async def _open_store(config: ClusterConfig, data: Path, is_on_server: bool) -> 
         return [Finding.failed("store", "this release can't open it", str(error))]
 
 
-async def _usage(client: Client, config: ClusterConfig, text: str, data: Path | None, nodes: Sequence[Object]) -> Usage:
+async def _usage(client: Client, config: ClusterConfig, text: str, store: str, nodes: Sequence[Object]) -> Usage:
     claims = await _served(client, PERSISTENT_VOLUME_CLAIMS)
     policies = [policy for version in CLUSTER_NETWORK_POLICIES for policy in await _served(client, version)]
     services = await _served(client, SERVICES)
@@ -121,7 +125,7 @@ async def _usage(client: Client, config: ClusterConfig, text: str, data: Path | 
     )
     return Usage(
         config,
-        store=_store_in_use(config, data) if data else config.server.store.backend,
+        store=store,
         is_lab=with_lab(text) == text,
         moved_volumes=_names(claim for claim in claims if _has_annotation(claim, MOVED_FROM)),
         cluster_policies=_names(policies),
