@@ -10,6 +10,8 @@ from pathlib import Path
 import pytest
 from tests.own_libvirtd import Libvirtd, domain_xml, needed
 
+from moorings_cloud.libvirt import disk_claims
+from moorings_cloud.libvirt.disk_names import parse_name
 from moorings_csi.disks.machine_records import recorded_machine
 
 pytestmark = [pytest.mark.libvirt, pytest.mark.timeout(600)]
@@ -97,9 +99,11 @@ def test_a_claim_gets_a_volume_in_its_machine_and_loses_it(libvirtd, kubectl):
     assert machine.zone == "host-1"
     kubectl("create", "-f", "-", text=OBJECTS.format(driver=driver, machine=machine.id))  # the CSINode as an agent would write it
     until(lambda: "<disk" in domain.XMLDesc())
-    (volume,) = pool.listAllVolumes()
+    (volume,) = [each for each in pool.listAllVolumes() if parse_name(each.name())]  # the others hold the record of its claim
     assert volume.info()[1] == 1 << 30
     assert volume.path() in domain.XMLDesc()
+    record = until(lambda: disk_claims.read(pool.listVolumes(), parse_name(volume.name())))
+    assert (record["namespace"], record["claim"]) == ("default", "data")
     kubectl("delete", "pod/user", "pvc/data", "--force", "--wait=false")
     until(lambda: not pool.listAllVolumes())
     assert "<disk" not in domain.XMLDesc()
