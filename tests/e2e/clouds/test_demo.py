@@ -2,6 +2,8 @@
 
 import os
 import re
+import signal
+import subprocess
 from contextlib import ExitStack
 
 import pytest
@@ -26,3 +28,21 @@ def test_the_shop_answers_on_each_platform_and_its_labs_stay_up(tmp_path, monkey
         for lab, pod in zip(labs, answering_pods, strict=True):
             assert lab.get("pod", pod)["status"]["phase"] == "Running"
             assert f"moorings down {lab.name}" in output
+
+
+@pytest.mark.timeout(600)
+def test_after_ctrl_c_it_says_that_the_lab_stays(tmp_path, monkeypatch):
+    monkeypatch.setenv("KUBECONFIG", str(tmp_path / "config"))
+    name = f"d{os.getpid()}-c"
+    lab = Cluster(f"{name}-metal")
+    command = [*MOORINGS, "demo", "--name", name, "--like", "metal", "--like", "gce"]
+    with ExitStack() as cleanup:
+        for like in ("metal", "gce"):
+            cleanup.callback(Watchdog(f"{name}-{like}").act)
+        with subprocess.Popen(command, stderr=subprocess.PIPE, text=True, process_group=0) as demo:
+            assert any("PROVIDER" in line for line in demo.stderr)
+            os.killpg(demo.pid, signal.SIGINT)  # as a terminal does
+            rest = demo.stderr.read()
+        assert demo.returncode == 130
+        assert f"`moorings down {lab.name}` deletes it" in rest
+        assert lab.kubectl("get", "nodes", "-o", "name")
