@@ -27,8 +27,8 @@ def additional(specs: Collection[str]) -> list[str]:
 
 
 def build(names: Sequence[str]) -> None:
-    """Build the programs that are missing. Raises CalledProcessError."""
-    subprocess.run([SCRIPT, *names], check=True)
+    """Build the programs that are missing. Parts that run side by side take turns at it. Raises CalledProcessError."""
+    subprocess.run(["flock", SCRIPT, SCRIPT, *names], check=True)
 
 
 if __name__ == "__main__":

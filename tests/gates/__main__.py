@@ -123,7 +123,7 @@ def _release(options: argparse.Namespace) -> list[Result]:
             results += failures
             progress.note(Result(left[0], State.FAILED))
         else:
-            results += job_queue.run(left, 1, on_result=progress.note)
+            results += job_queue.run(left, suite.workers, on_result=progress.note)
     if progress.has_lost_results:
         results.append(Result(Job("recording the results", "", 0), State.FAILED))
     return results
@@ -134,7 +134,7 @@ def _all(options: argparse.Namespace) -> list[Result]:
     results = _run_own([suite for suite in suites if suite in OWN], options.arguments)
     for suite in suites:
         if suite in RELEASE:
-            results += _set_up([suite]) or job_queue.run(jobs.in_parts(suite, options.arguments), 1)
+            results += _set_up([suite]) or job_queue.run(jobs.in_parts(suite, options.arguments), suite.workers)
     return results
 
 

@@ -52,8 +52,8 @@ def _runtime(name: str) -> Suite:
     return Suite("runtimes", name, command=command, setup="go", programs=name)
 
 
-def _specs(area: str, flags: str, parts: int, setup: str = "go") -> Suite:
-    return Suite(area, "specs", command=f"{SPECS} {flags}", parts=parts, minutes=65, setup=setup)
+def _specs(area: str, flags: str, parts: int, setup: str = "go", workers: int = 1) -> Suite:
+    return Suite(area, "specs", command=f"{SPECS} {flags}", parts=parts, workers=workers, minutes=65, setup=setup)
 
 
 def _own(name: str, paths: str, covers: str, **options) -> Suite:
@@ -143,7 +143,7 @@ RELEASE = (
     Suite("installation", "packages", INSTALLATION, minutes=65),
     Suite("upgrades", "lab", command="python -m tests.upgrades", minutes=45, setup="quick"),
     Suite("faults", "matrix", command=FAULTS, parts=10),
-    Suite("explore", "proof", command="python -m tests.explore_proof", minutes=240),
+    Suite("explore", "proof", command="python -m tests.explore_proof --jobs 2", minutes=240),
     *map(_exploration, ("local", "fast", "servers", "ceph")),
     Suite("network-matrix", "triples", NETWORK_MATRIX, f"env MOORINGS_MATRIX_STRENGTH=3 {PYTEST}", minutes=65),
     Suite("crashes", "moves", MOVE_CRASHES, EVERY_CRASH, parts=4, minutes=65, setup="quick"),
@@ -178,7 +178,7 @@ RELEASE = (
     _specs("conformance", "", 10),
     _specs("conformance-storage", "--storage", 6),
     _specs("conformance-ceph", "--ceph", 6, "go ceph"),
-    _specs("conformance-more", "--more", 42),
+    _specs("conformance-more", "--more", 42, workers=3),
     _upstream("clients", "clients", "informer operator mock-csi dra-test-driver"),
     _upstream("actionlint", "clients/test_actionlint.py", "actionlint"),
     _upstream("helm", "clients/test_helm.py", "helm"),

@@ -186,6 +186,14 @@ def test_a_failed_set_up_fails_the_tier(monkeypatch, tmp_path, tier):
     assert not (tmp_path / "ran").exists()
 
 
+@pytest.mark.parametrize("tier", ["release", "all"])
+def test_the_parts_of_a_suite_with_workers_run_side_by_side(monkeypatch, tmp_path, tier):
+    os.mkfifo(tmp_path / "pipe")
+    command = "sh -c 'if [ {part} = 1 ]; then cat pipe; else echo > pipe; fi'"
+    tiers(monkeypatch, release=[Suite("long", "a", command=command, parts=2, workers=2, minutes=0.5, setup="")])
+    assert not fails(monkeypatch, tier)
+
+
 def test_the_release_tier_resumes_after_the_parts_that_passed_with_the_same_source(monkeypatch, tmp_path):
     command = "sh -c 'echo {part} >> runs; test {part} != 2 -o -e repaired'"
     tiers(monkeypatch, release=[Suite("long", "a", command=command, parts=3, setup="")])
