@@ -27,7 +27,10 @@ def shrink(rounds: Rounds, replay: Replay, has_time: Callable[[], bool]) -> Iter
             if tries[repr(candidate)] >= allowed_tries:
                 continue
             tries[repr(candidate)] += 1
-            if failed := replay(candidate):
+            failed = replay(candidate)
+            if failed and count(failed) == count(rounds):  # a fault that is barely long enough would make the saved test unreliable
+                failed = replay(candidate)
+            if failed:
                 rounds = failed
                 yield rounds
             break

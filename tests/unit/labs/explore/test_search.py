@@ -73,7 +73,7 @@ def test_a_failure_under_overload_is_no_finding_unless_it_recurs_without(search)
 
 def test_shrinking_follows_a_failure_to_another_promise_but_not_under_overload(search):
     long = [[Step("power-cut", "node-2", duration=8)]]
-    report = search(failed(rounds=long), failed("noise", overload="busy"), failed("another"))
+    report = search(failed(rounds=long), failed("noise", overload="busy"), failed("another"), failed("another"))
     assert (report.finding.violation.promise, report.finding.rounds) == ("another", ROUNDS)
 
 

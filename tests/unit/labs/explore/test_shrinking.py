@@ -39,13 +39,23 @@ def shrunk(rounds, fails):
 def test_steps_are_removed_and_shortened():
     result, replays = shrunk(history(), lambda rounds: needs_both(rounds[-1]))
     assert result == [[PARTITION.timed(0, 4), POWER_CUT.timed(1, 1)]]
-    assert replays < 25
+    assert replays < 28
 
 
 def test_a_single_step_takes_few_replays():
     result, replays = shrunk(history(), lambda rounds: any(step.kind == "power-cut" for step in rounds[-1]))
     assert result == [[POWER_CUT.timed(0, 1)]]
-    assert replays == 3
+    assert replays == 4
+
+
+def test_a_duration_that_fails_only_now_and_then_is_not_kept():
+    outcomes = iter([True, False])
+
+    def fails(rounds):
+        duration = rounds[0][0].duration
+        return duration > 2 or (duration == 2 and next(outcomes))
+
+    assert shrunk([[PARTITION.timed(0, 8)]], fails)[0] == [[PARTITION.timed(0, 4)]]
 
 
 @pytest.mark.parametrize("cause", [SWAP, Step("kill", "node-1", at=1)])
