@@ -25,8 +25,8 @@ CALM_SECONDS = 2
 CONNECTIONS = Traffic(f"tcp://echo:{canaries.ECHO_PORT}", rate=10, timeout=TIMEOUT, payload="ping", expect="ping")
 STREAM = Traffic(f"echo://stream:{canaries.ECHO_PORT}", rate=5, timeout=TIMEOUT)
 QUERIES = Traffic("dns:///echo", rate=5, timeout=TIMEOUT)
-DENIED = Traffic(f"tcp://denied:{canaries.DENIED_PORT}", rate=40, timeout=0.5)
-"""An agent restores lost rules in about a tenth of a second, and each node gets only a share of the attempts"""
+DENIED = Traffic(f"tcp://denied:{canaries.DENIED_PORT}", rate=120, timeout=0.5)
+"""An agent restores lost rules in a tenth of a second or less, and each node gets only a share of the attempts"""
 MAX_LOST_QUERIES = 2
 """Of one source in one round. An agent that is stopped takes a query along, which a resolver would repeat"""
 REQUESTS = "requests fail only while a fault explains it"
