@@ -26,6 +26,8 @@ CLEAR_SHARE = 0.75
 CANDIDATES = 6
 MAX_ATTEMPTS = 50
 PEER_CHANCE = 0.5
+MAX_GROUP = 5
+"""Replicas that a fault hits in turn. Groups that elect a leader are seldom larger, and more would take up the whole search"""
 Pair = tuple[str, str]
 Situation = tuple[str, str, frozenset[Subject]]
 """A variety, its target unless that is a device, and what it explains"""
@@ -50,13 +52,33 @@ class Drawer:
         self._settings = dict(settings)
         self._singles = Counter[Pair]()
         self._pairs = Counter[Pair]()
+        self._last_round: Round = []
 
     def begin_run(self) -> None:
         """Note that the next round is played in a new lab."""
         self._settings = dict(self._initial_settings)
+        self._last_round = []
 
     def draw(self) -> Round:
         """Return a round, which is empty only if no step would change anything. Each step begins while an earlier one is under way."""
+        steps = self._on_next_replica() or self._overlapping()
+        hidden = self._hidden(steps)
+        self._situations.update(self._situation(step) for step in steps if step not in hidden)
+        self._last_round = sorted(steps, key=lambda step: step.at)
+        return self._last_round
+
+    def _on_next_replica(self) -> Round:
+        """Only one replica leads, and nothing says which. So a lasting fault of one goes on to the others that it has never hit."""
+        for step in self._last_round:
+            replicas = self._inventory.replicas.get(step.target, 0)
+            if "replica" in step.options and step.duration and replicas <= MAX_GROUP:
+                number = (int(step.options["replica"]) + 1) % replicas
+                following = Step(step.kind, step.target, duration=step.duration, replica=number)
+                if not self._situations[self._situation(following)]:
+                    return [following]
+        return []
+
+    def _overlapping(self) -> Round:
         steps: list[Step] = []
         is_clear = self._random.random() < CLEAR_SHARE
         for _ in range(self._weighted(SIZES)):
@@ -71,9 +93,7 @@ class Drawer:
                 self._settings[section] = choice.backend
             is_first = step.duration and not self._situations[self._situation(step)]
             steps.append(step.timed(self._start(steps), self._weighted(FIRST_DURATIONS) if is_first else step.duration))
-        hidden = self._hidden(steps)
-        self._situations.update(self._situation(step) for step in steps if step not in hidden)
-        return sorted(steps, key=lambda step: step.at)
+        return steps
 
     def _candidates(self, chosen: Round, *, is_clear: bool) -> list[Step]:
         candidates: list[Step] = []

@@ -104,6 +104,20 @@ def test_steps_fit_the_lab():
     assert not [step for step in drawn if "ceph" in str(step) or step.options.get("peer") == step.target]
 
 
+@pytest.mark.parametrize("seed", range(5))
+def test_the_first_freeze_of_a_replica_goes_on_to_the_others(seed):
+    drawn = rounds(seed, 100, replace(INVENTORY, replicas={"deploy/shop": 3}))
+    freezes = [(place, step) for place, each in enumerate(drawn) for step in each if step.kind == "freeze" and "replica" in step.options]
+    place, first = freezes[0]
+    others = [(first.options["replica"] + distance) % 3 for distance in (1, 2)]
+    assert drawn[place + 1 : place + 3] == [[Step("freeze", "deploy/shop", duration=first.duration, replica=number)] for number in others]
+
+
+def test_many_replicas_do_not_take_up_the_search():
+    drawn = steps(1, 40, replace(INVENTORY, replicas={"deploy/shop": 50}))
+    assert 0 < sum("replica" in step.options for step in drawn) < len(drawn) / 3
+
+
 def test_a_swap_changes_its_backend():
     settings = dict(SETTINGS)
     swaps = [swap_of(step) for step in steps(5, 100, only=["operations"]) if step.kind in SWAPS]
