@@ -36,7 +36,7 @@ test-own: python $(if $(AREA),,lint)  ## run every test that needs neither QEMU 
 	@python -m tests.gates own $(if $(RECORD),--record) $(AREA)
 
 test-release: python  ## run all other tests, which takes most of a day; a second call resumes; or only AREA=vm
-	@python -m tests.gates release $(AREA)
+	@python -m tests.gates release $(if $(WORKERS),--workers=$(WORKERS)) $(AREA)
 
 test-report: python  ## write the results of test-release to docs/reference/test-results.md
 	@python -m tests.gates report

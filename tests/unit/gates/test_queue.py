@@ -194,6 +194,12 @@ def test_the_parts_of_a_suite_with_workers_run_side_by_side(monkeypatch, tmp_pat
     assert not fails(monkeypatch, tier)
 
 
+def test_the_number_of_workers_can_be_lowered(monkeypatch):
+    command = "sh -c 'mkdir busy && sleep 0.3 && rmdir busy'"
+    tiers(monkeypatch, release=[Suite("long", "a", command=command, parts=2, workers=2, setup="")])
+    assert not fails(monkeypatch, "release", "--workers=1")
+
+
 def test_the_release_tier_resumes_after_the_parts_that_passed_with_the_same_source(monkeypatch, tmp_path):
     command = "sh -c 'echo {part} >> runs; test {part} != 2 -o -e repaired'"
     tiers(monkeypatch, release=[Suite("long", "a", command=command, parts=3, setup="")])
