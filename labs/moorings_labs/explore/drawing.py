@@ -68,7 +68,7 @@ class Drawer:
         return self._last_round
 
     def _on_next_replica(self) -> Round:
-        """Only one replica leads, and nothing says which. So a lasting fault of one goes on to the others that it has never hit."""
+        """Only one replica leads, and nothing says which. So a lasting fault goes round until it has hit each in a clear round."""
         for step in self._last_round:
             replicas = self._inventory.replicas.get(step.target, 0)
             if "replica" in step.options and step.duration and replicas <= MAX_GROUP:
