@@ -3,7 +3,7 @@
 import json
 
 from scapy.layers.inet import IP, UDP
-from scapy.layers.l2 import Ether
+from scapy.layers.l2 import ARP, Ether
 
 from moorings_labs.explore import canaries, step
 
@@ -54,6 +54,12 @@ def delete_the_policy(lab):
 def send_in_clear(lab):
     address = lab.pod_ip("app=replicas", canaries.NAMESPACE)
     lab.send("node-1", Ether(dst="ff:ff:ff:ff:ff:ff") / IP(dst=address) / UDP(dport=7), interface="eth0", timeout=0.1)
+
+
+@step
+def ask_for_a_neighbour(lab):
+    address = lab.pod_ip("app=replicas", canaries.NAMESPACE)
+    lab.send("node-1", Ether(dst="ff:ff:ff:ff:ff:ff") / ARP(pdst=address), interface="eth0", timeout=0.1)
 
 
 @step(harmless=True)

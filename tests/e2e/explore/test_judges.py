@@ -52,6 +52,12 @@ def test_a_judge_fails(lab, kind, promise, detail):
     lab.node("node-1", "ip", "link", "delete", "left-over", check=False)
 
 
+def test_arp_for_a_pods_address_is_no_clear_text(lab):
+    with Trial(lab, SABOTAGE) as trial:
+        trial.play(Step("ask-for-a-neighbour"))
+        assert [(each.refusal, each.failure) for each in trial.performances] == [("", "")]
+
+
 def test_a_swap_that_changes_nothing_fails(lab, monkeypatch):
     monkeypatch.setattr(Stage, "moorings", lambda *words: "")
     with Trial(lab) as trial, pytest.raises(Violation, match="has succeeded, but the cluster has nftables"):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from ipaddress import ip_network
 
 from moorings_core.client.resources import NODES
 from moorings_core.ports.network import ACCEPTS
@@ -38,7 +39,7 @@ class ClearText(Judge):
         if not is_protected or any(step.kind == "swap-network" for step in steps):
             self.stop()
         elif not self._captures:
-            expression = " or ".join([*(f"dst net {cidr}" for cidr in lab.config.network.pod_cidrs), VXLAN])
+            expression = " or ".join([*map(_bound_for, lab.config.network.pod_cidrs), VXLAN])
             for switch in lab.topology.of_kind("switch")[:MAX_SWITCHES]:
                 self._captures.append(self.stage.cluster.capture(switch.name, expression, count=MAX_PACKETS))
 
@@ -55,3 +56,9 @@ class ClearText(Judge):
         """End the captures."""
         while self._captures:
             self._captures.pop().stop()
+
+
+def _bound_for(cidr: str) -> str:
+    """A bare `dst net` also matches ARP (pcap-filter(7)), by which a node checks the neighbours that `underlay` has left."""
+    protocol = "ip6" if ip_network(cidr).version == 6 else "ip"
+    return f"{protocol} dst net {cidr}"
