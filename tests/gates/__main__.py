@@ -62,9 +62,7 @@ def _options() -> argparse.Namespace:
     own = add("own", _own, "the suites that need neither QEMU nor a foreign build, side by side")
     own.add_argument("--record", action="store_true", help="write the measured times to tests/gates/durations.txt")
     release = add("release", _release, "the other suites, except what has passed with this source")
-    release.add_argument(
-        "--workers", type=int, choices=range(1, 9), metavar="N", help="how many parts of a suite run at a time; default: its own"
-    )
+    release.add_argument("--workers", type=int, choices=range(1, 9), default=1, metavar="N", help="how many parts of a suite run at a time")
     whole = add("all", _all, "suites of both tiers")
     whole.add_argument("--arguments", default="", help="shell words to append to each suite's command")
     for verb in (own, release, whole):
@@ -126,7 +124,7 @@ def _release(options: argparse.Namespace) -> list[Result]:
             results += failures
             progress.note(Result(left[0], State.FAILED))
         else:
-            results += job_queue.run(left, options.workers or suite.workers, on_result=progress.note)
+            results += job_queue.run(left, options.workers, on_result=progress.note)
     if progress.has_lost_results:
         results.append(Result(Job("recording the results", "", 0), State.FAILED))
     return results
@@ -137,7 +135,7 @@ def _all(options: argparse.Namespace) -> list[Result]:
     results = _run_own([suite for suite in suites if suite in OWN], options.arguments)
     for suite in suites:
         if suite in RELEASE:
-            results += _set_up([suite]) or job_queue.run(jobs.in_parts(suite, options.arguments), suite.workers)
+            results += _set_up([suite]) or job_queue.run(jobs.in_parts(suite, options.arguments), 1)
     return results
 
 

@@ -52,8 +52,8 @@ def _runtime(name: str) -> Suite:
     return Suite("runtimes", name, command=command, setup="go", programs=name)
 
 
-def _specs(area: str, flags: str, parts: int, setup: str = "go", workers: int = 1) -> Suite:
-    return Suite(area, "specs", command=f"{SPECS} {flags}", parts=parts, workers=workers, minutes=65, setup=setup)
+def _specs(area: str, flags: str, parts: int, setup: str = "go") -> Suite:
+    return Suite(area, "specs", command=f"{SPECS} {flags}", parts=parts, minutes=65, setup=setup)
 
 
 def _own(name: str, paths: str, covers: str, **options) -> Suite:
@@ -178,7 +178,7 @@ RELEASE = (
     _specs("conformance", "", 10),
     _specs("conformance-storage", "--storage", 6),
     _specs("conformance-ceph", "--ceph", 6, "go ceph"),
-    _specs("conformance-more", "--more", 42, workers=3),
+    _specs("conformance-more", "--more", 42),
     _upstream("clients", "clients", "informer operator mock-csi dra-test-driver"),
     _upstream("actionlint", "clients/test_actionlint.py", "actionlint"),
     _upstream("helm", "clients/test_helm.py", "helm"),

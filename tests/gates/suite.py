@@ -22,9 +22,7 @@ class Suite:
     command: str = PYTEST
     """May use {files}, or {part} and {parts}: the number of a part from 1, and the number of parts"""
     parts: int = 1
-    """`make test-release` resumes after the parts that have passed."""
-    workers: int = 1
-    """How many parts run at a time. More than one is for labs that mostly wait."""
+    """By default the parts run one after another, and `make test-release` resumes between them."""
     minutes: float = 25
     """The time limit of each part, or of each batch of files"""
     setup: str = "tests"

@@ -186,18 +186,11 @@ def test_a_failed_set_up_fails_the_tier(monkeypatch, tmp_path, tier):
     assert not (tmp_path / "ran").exists()
 
 
-@pytest.mark.parametrize("tier", ["release", "all"])
-def test_the_parts_of_a_suite_with_workers_run_side_by_side(monkeypatch, tmp_path, tier):
+def test_with_workers_the_parts_of_a_suite_run_side_by_side(monkeypatch, tmp_path):
     os.mkfifo(tmp_path / "pipe")
     command = "sh -c 'if [ {part} = 1 ]; then cat pipe; else echo > pipe; fi'"
-    tiers(monkeypatch, release=[Suite("long", "a", command=command, parts=2, workers=2, minutes=0.5, setup="")])
-    assert not fails(monkeypatch, tier)
-
-
-def test_the_number_of_workers_can_be_lowered(monkeypatch):
-    command = "sh -c 'mkdir busy && sleep 0.3 && rmdir busy'"
-    tiers(monkeypatch, release=[Suite("long", "a", command=command, parts=2, workers=2, setup="")])
-    assert not fails(monkeypatch, "release", "--workers=1")
+    tiers(monkeypatch, release=[Suite("long", "a", command=command, parts=2, minutes=0.5, setup="")])
+    assert not fails(monkeypatch, "release", "--workers=2")
 
 
 def test_the_release_tier_resumes_after_the_parts_that_passed_with_the_same_source(monkeypatch, tmp_path):
