@@ -39,7 +39,7 @@ def shrunk(rounds, fails):
 def test_steps_are_removed_and_shortened():
     result, replays = shrunk(history(), lambda rounds: needs_both(rounds[-1]))
     assert result == [[PARTITION.timed(0, 4), POWER_CUT.timed(1, 1)]]
-    assert replays < 28
+    assert replays < 27
 
 
 def test_a_single_step_takes_few_replays():
