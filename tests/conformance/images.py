@@ -29,7 +29,10 @@ PAUSE = "trap exit TERM INT; sleep 2147483647 & wait"
 """Ends at SIGTERM, as upstream's does: a process that is PID 1 gets no signal that it has no handler for."""
 HTML = "usr/share/nginx/html"
 NGINX = f"#!/bin/sh\nexec /bin/busybox httpd -f -p 80 -h /{HTML}\n"
-
+WEB_SERVER = ("/bin/sh", "-c", f"httpd -p 80 -h /; {PAUSE}")
+"""For nautilus and kitten, of which specs only read files. With agnhost, each would be as large as all other images together."""
+AGNHOST_2 = '#!/bin/bash\nexec -a /agnhost-2 /agnhost "$@"\n'
+"""Upstream has a link here, and specs check the name that the program is called by"""
 
 USERS = "root:x:0:0::/root:/bin/sh\nuser-defined-in-image:x:1000:1000::/:/bin/sh\nnobody:x:65534:65534::/:/bin/false\n"
 GROUPS = "root:x:0:\nuser-defined-in-image:x:1000:\ngroup-defined-in-image:x:50000:user-defined-in-image\nnogroup:x:65534:\n"
@@ -60,7 +63,7 @@ def pulled(specs: Collection[str]) -> tuple[str, ...]:
 def wanted(directory: Path, additional: Collection[str]) -> list[Image]:
     """Return the images, with those additional programs that were built; small files that they hold are written into a directory."""
     certificate, key = Authority.create("agnhost").issue("localhost", hosts=("localhost",)).write(directory, "localhost")
-    agnhost = {"agnhost": UPSTREAM / "agnhost", "agnhost-2": UPSTREAM / "agnhost"} | tools()
+    agnhost = {"agnhost": UPSTREAM / "agnhost", "agnhost-2": _file(directory, "agnhost-2", AGNHOST_2)} | tools()
     agnhost |= {"localhost.crt": certificate, "localhost.key": key} | _with_libraries({"bin/bash": _program("bash")})
     agnhost |= {"var/tmp/.keep": _file(directory, "keep", "")}  # a spec's probe writes beside it
     agnhost |= {"coredns": UPSTREAM / "coredns"} if "coredns" in additional else {}
@@ -88,8 +91,8 @@ def wanted(directory: Path, additional: Collection[str]) -> list[Image]:
         Image((f"{TESTS}/{boom}:1.5",), (), (f"/{boom}",), {boom: UPSTREAM / boom}),
         Image((f"{TESTS}/nonewprivs:1.4",), ("nnp",), files={"usr/local/bin/nnp": _owned_by_root(directory)}),
         Image((f"{TESTS}/nginx:1.28.0-2", f"{TESTS}/nginx:1.27.0-2"), ("/usr/sbin/nginx",), (), nginx),
-        Image((f"{TESTS}/nautilus:1.8",), ("test-webserver",), ("/agnhost",), agnhost | nautilus),
-        Image((KITTEN,), ("test-webserver",), ("/agnhost",), agnhost | kitten | base),
+        Image((f"{TESTS}/nautilus:1.8",), WEB_SERVER, files=nautilus),
+        Image((KITTEN,), WEB_SERVER, files=kitten | base),
         *(aggregated if "sample-apiserver" in additional else ()),
     ]
 
