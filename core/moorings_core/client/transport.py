@@ -105,8 +105,8 @@ class _Parser(Protocol):
 async def open_streams(endpoint: Endpoint, limit: int) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
     """Connect. limit: the reader's buffer. Raises OSError (ssl.SSLError among them), TimeoutError after CONNECT_TIMEOUT.
 
-    asyncio's error for a peer that closes before TLS is set up has no text (asyncio/sslproto.py, eof_received), so it gets one.
-    A tunnel to a pod's port on which nothing listens ends that way, too.
+    asyncio's error for a peer that closes before TLS is set up has no text (asyncio/sslproto.py, eof_received), and that of a reset
+    does not mention TLS. A tunnel to a pod's port on which nothing listens ends that way, too.
     """
     context = endpoint.tls() if endpoint.tls else None
     name = (endpoint.server_name or endpoint.host) if context else None
@@ -116,7 +116,7 @@ async def open_streams(endpoint: Endpoint, limit: int) -> tuple[asyncio.StreamRe
                 return await asyncio.open_connection(sock=await endpoint.dial(), limit=limit, ssl=context, server_hostname=name)
             return await asyncio.open_connection(endpoint.host, endpoint.port, limit=limit, ssl=context, server_hostname=name)
     except ConnectionResetError as error:
-        if error.args:
+        if context is None:
             raise
         raise ConnectionResetError("the connection was closed before the TLS handshake was complete") from error
 

@@ -1,7 +1,9 @@
-"""A peer that closes during the TLS handshake is named as the cause: asyncio's own error has no text."""
+"""A peer that closes during the TLS handshake is named as the cause: asyncio's own errors don't mention TLS."""
 
 import asyncio
+import socket
 import ssl
+import struct
 
 import pytest
 
@@ -14,11 +16,13 @@ from moorings_core.ports.errors import ApiError
 CAUSE = "the connection was closed before the TLS handshake was complete$"
 
 
-@pytest.fixture
-async def port():
+@pytest.fixture(params=["close", "reset"])
+async def port(request):
     async def close_after_hello(reader, writer):
         header = await reader.readexactly(5)
         await reader.readexactly(int.from_bytes(header[3:]))  # unread data would turn the close into a reset
+        if request.param == "reset":
+            writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         writer.close()
 
     async with await asyncio.start_server(close_after_hello, "127.0.0.1", 0) as server:
