@@ -15,7 +15,7 @@ from moorings_core.terminal.finding_output import Layout, exit_code
 
 from .admin_connection import with_server
 from .cluster_options import LAB_ARGUMENT, ChosenCluster
-from .host_options import DATA
+from .host_options import DATA, lab_data
 from .options import TEXT_OUTPUT
 
 LAYOUT = Layout(
@@ -35,7 +35,7 @@ def command(cluster: ChosenCluster, data: Path, output: str) -> None:
 
     Example: moorings cis
     """
-    findings = cluster.run(partial(check_all, data))
+    findings = cluster.run(partial(check_all, lab_data(cluster) or data))
     LAYOUT.show(findings, output)
     sys.exit(exit_code(findings))
 

@@ -10,6 +10,8 @@ from click.core import ParameterSource
 
 from moorings_core.config import installation
 
+from .cluster_choice import ChosenCluster
+
 
 def is_given(name: str) -> bool:
     """Whether the user has set a parameter of the running verb."""
@@ -19,6 +21,14 @@ def is_given(name: str) -> bool:
 def unless_given(installed: Callable[[], Path]) -> Callable[[click.Context, click.Parameter, Path], Path]:
     """Return an option's callback that replaces its default with the installed path."""
     return lambda _context, parameter, value: value if is_given(parameter.name or "") else installed()
+
+
+def lab_data(cluster: ChosenCluster) -> Path | None:
+    """Return the data directory of a chosen lab's server; None for another cluster, or with --data. Raises MooringsError."""
+    from moorings_core.config.kubeconfig_choice import labs
+
+    lab = None if is_given("data") else cluster.lab_name()
+    return labs(lab).server_data(lab) if lab else None
 
 
 DATA = click.option(

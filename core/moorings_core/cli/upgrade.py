@@ -7,13 +7,12 @@ from pathlib import Path
 
 import click
 
-from moorings_core.config.kubeconfig_choice import labs
 from moorings_core.operations.status.upgrade_plan import upgrade_plan
 
 from .admin_connection import with_server
 from .cluster import report
 from .cluster_options import LAB_ARGUMENT, ChosenCluster
-from .host_options import DATA, is_given
+from .host_options import DATA, is_given, lab_data
 from .options import TEXT_OUTPUT
 
 
@@ -34,7 +33,6 @@ def plan(cluster: ChosenCluster, data: Path, output: str) -> None:
 
     Example: moorings upgrade plan
     """
-    lab = None if is_given("data") else cluster.lab_name()
-    if lab:
-        data = labs(lab).server_data(lab)
-    report(cluster.run(partial(upgrade_plan, data, is_on_server=not lab)), output)
+    of_lab = lab_data(cluster)
+    work = partial(upgrade_plan, of_lab or data, is_on_server=not of_lab, must_try_store=is_given("data"))
+    report(cluster.run(work), output)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from pathlib import Path
 
 from moorings_core.client.http import HttpClient
@@ -11,17 +10,17 @@ from moorings_core.pki.trust_bundle import certificates_of
 
 def mismatch(data: Path, client: HttpClient) -> str:
     """Return why the directory may be another cluster's, or "". One common CA is enough, because a rotation adds another."""
-    if not os.path.isdir(data / "pki"):  # callers report that there are no files to judge
-        return ""
     file = data / "pki/ca.crt"
     try:
         authorities = _certificates(file.read_bytes())
     except OSError as error:
         return f"{data} may be another cluster's, since {file} can't be read: {error.strerror}"
+    if not authorities:
+        return f"{data} may be another cluster's, since {file} holds no certificate"
     trusted = client.credentials.ca
     if trusted and authorities & _certificates(trusted.read()):
         return ""
-    return f"{data} may be another cluster's, since the kubeconfig lacks its CA; run this on a server of the cluster, or give --data"
+    return f"{data} may be another cluster's, since the kubeconfig lacks its CA; --data has to name a server's directory of this cluster"
 
 
 def _certificates(bundle: bytes) -> set[bytes]:

@@ -71,6 +71,7 @@ def test_with_seccomp_default_a_plain_container_is_filtered_and_cis_finds_its_ag
     assert [pods.sh(name, "grep Seccomp: /proc/self/status").split()[1] for name in ("plain", "unconfined")] == ["2", "0"]
     rows = run([*MOORINGS, "cis", "--kubeconfig", str(small.kubeconfig)], check=False).stdout
     assert "PASS 10 seccomp" in rows and "1 of 1 agents are reached, and refuse anonymous requests" in rows
+    assert "PASS 17 file modes" in rows
 
 
 def true_conditions(lab):

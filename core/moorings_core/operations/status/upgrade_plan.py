@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
@@ -49,8 +50,11 @@ from .upgrade_routes import REFERENCE_GRANTS, ROUTES
 IN_MEMORY = Finding("store", "memory: all objects are lost when the server restarts")
 
 
-async def upgrade_plan(data: Path, client: HttpClient, *, is_on_server: bool = True) -> list[Finding]:
-    """Return what an upgrade changes, and what is in its way. is_on_server: false for a lab, of which only the files are here."""
+async def upgrade_plan(data: Path, client: HttpClient, *, is_on_server: bool = True, must_try_store: bool = False) -> list[Finding]:
+    """Return what an upgrade changes, and what is in its way.
+
+    is_on_server: false for a lab, of which only the files are here. must_try_store: data that is not this cluster's is a failure.
+    """
     config_map = await client.get(CONFIG_MAPS, cluster_map.NAME, cluster_map.NAMESPACE)
     servers, nodes = await list_live_leases(client), [node async for node in pages_of(client, NODES, labels=REAL_NODES)]
     found = [*upgrade_findings.versions(servers, nodes), *upgrade_findings.formats(servers)]
@@ -59,9 +63,12 @@ async def upgrade_plan(data: Path, client: HttpClient, *, is_on_server: bool = T
     except ConfigError as error:
         return [*found, *upgrade_findings.cluster_file(error, is_fatal=True)]
     pods = [pod async for pod in pages_of(client, PODS) if (pod["spec"].get("securityContext") or {}).get("sysctls")]
-    if mismatch := server_identity.mismatch(data, client):
-        store = config.server.store.backend
-        store_findings = [Finding("store", f"not tried: {mismatch}")]
+    store = config.server.store.backend
+    if store == "memory" and not _has_server_data(data):
+        store_findings = [IN_MEMORY]
+    elif obstacle := _obstacle(data, client):
+        finding = Finding.failed if must_try_store else Finding
+        store_findings = [finding("store", f"not tried: {obstacle}")]
     else:
         store = _store_in_use(config, data)
         store_findings = await _open_store(config, data, is_on_server)
@@ -86,12 +93,19 @@ def _validate(text: str) -> list[Finding]:
     return []
 
 
+def _has_server_data(data: Path) -> bool:
+    return os.path.isdir(data / "pki")
+
+
+def _obstacle(data: Path, client: HttpClient) -> str:
+    """Return why the store in this directory must not be tried, or ""."""
+    if not _has_server_data(data):
+        return f"{data} has no server's data; run this on a server, or give its directory as --data"
+    return server_identity.mismatch(data, client)
+
+
 async def _open_store(config: ClusterConfig, data: Path, is_on_server: bool) -> list[Finding]:
     """Open the store as this release's server would, beside the running one, as a backup does."""
-    if not (data / "pki").is_dir():
-        if config.server.store.backend == "memory":
-            return [IN_MEMORY]
-        return [Finding("store", f"not tried: {data} has no server's data; run this on a server, or give --data")]
     try:
         file = installation.cluster_file(data)
         chosen = active_store.recorded(data) or active_store.load(data, (load_file(file) if file else config).server.store)
