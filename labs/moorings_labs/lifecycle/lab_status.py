@@ -84,10 +84,13 @@ async def status(lab: Lab, *, count_pods: bool = True) -> list[dict[str, str | i
 
 
 def power_advice(lab: Lab, under_fault: Collection[str]) -> str:
-    """Return how to start the nodes that are off, or "". Those under a fault are left to it."""
+    """Return how to finish the lab or start the nodes that are off, or "". Those under a fault are left to it."""
+    if lab.state.incomplete:
+        name = lab.state.name
+        return "" if is_changing(name) else f"the lab is incomplete: `moorings up {name}` finishes it, `moorings down {name}` deletes it"
     nodes = [node for node, _ in lab.state.nodes]
     stopped = [node for node in nodes if node not in under_fault and not node_processes.pid_of(lab.layout, node)]
-    if not stopped or lab.state.incomplete:
+    if not stopped:
         return ""
     if stopped == nodes:
         return f"the lab is off: `moorings up {lab.state.name}` starts it"

@@ -151,6 +151,7 @@ def test_killed_anywhere_the_next_up_finishes_and_down_still_leaves_nothing(smal
     await_path(process, layout.root() / name / moment)
     process.kill()
     process.communicate(timeout=60)
+    assert f"the lab is incomplete: `moorings up {name}` finishes it" in Cluster(name).moorings("status").stderr
     up(name, file)
     rows = json.loads(Cluster(name).moorings("status", "-o", "json").stdout)["nodes"]
     assert {row["name"]: row["ready"] for row in rows} == {"server": "-", "node-1": "yes"}
