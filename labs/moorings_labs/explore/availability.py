@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 
@@ -76,7 +77,7 @@ def _refused_swaps(stage: Stage, families: list[Family]) -> dict[str, str]:
     for step in _steps(family for family in families if family.kind in SWAPS):
         section, choice = swap_of(step)
         if section.read(text).backend != choice.backend and (reason := cluster_needs.refusal(section.write(text, choice), "lab")):
-            reasons[str(step)] = reason
+            reasons[str(step)] = re.sub(r"\blab:\d+: ", "", reason)  # a line of the rewritten file, which the user never sees
     return reasons
 
 

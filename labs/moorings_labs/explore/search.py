@@ -6,6 +6,7 @@ import os
 import time
 from collections.abc import Callable, Iterator, Sequence
 
+from moorings_core.terminal.plans import counted
 from moorings_labs import temporary
 from moorings_labs.host import kubectl_program
 from moorings_labs.lifecycle import lab_lifecycle
@@ -95,7 +96,7 @@ class Search:
         if not run.rounds:
             raise Unwell(f"before any step, {run.violation}\nThe lab's timeline: {run.timeline}")
         length = steps.count(run.rounds)
-        self._say(f'run {report.runs}: "{run.violation.promise}" failed after {length} steps: {run.violation.detail}')
+        self._say(f'run {report.runs}: "{run.violation.promise}" failed after {counted(length, "step")}: {run.violation.detail}')
         report.finding = Finding(run.violation, report.runs, seconds, run.rounds, [length], timeline=run.timeline)
         self._save(report.finding)
 
