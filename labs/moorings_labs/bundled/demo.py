@@ -13,9 +13,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from moorings_core import programs
 from moorings_core.ports.errors import MooringsError
 from moorings_core.terminal.progress import say, step
+from moorings_labs import layout
 from moorings_labs.cluster import Cluster
 from moorings_labs.host import kubectl_program
 from moorings_labs.lifecycle.rootless_limits import with_default_storage
@@ -57,11 +57,8 @@ def demo(lab: Cluster) -> None:
     kubectl_program.require()
     entry.join()
     text = with_default_storage((place("topologies") / "demo.yaml").read_text(), replace=True)
-    command = [sys.executable, "-m", "moorings_core.cli", "up", "-f", "-", "--name", lab.name]
-    done = programs.run(command, input=text.encode(), stdout=None, stderr=None, timeout=programs.NO_LIMIT, check=False)  # it limits itself
-    if done.returncode:
-        raise NotUp("the lab did not come up")
     with notice_if_interrupted(lab.name):
+        up("-f", "-", "--name", lab.name, cluster_file=text)
         _tour(lab)
     say("\nThe lab is yours. Try:")
     say(f"  export PATH={shlex.quote(str(Path(sys.executable).parent))}:$PATH KUBECONFIG={shlex.quote(str(lab.kubeconfig))}")
@@ -71,19 +68,39 @@ def demo(lab: Cluster) -> None:
     say(f"and when you are done:\n  moorings down {lab.name}")
 
 
+def up(*arguments: str, cluster_file: str | None = None) -> None:
+    """Run `moorings up`, which limits its own time. Raises NotUp.
+
+    Ctrl-C reaches it, too, and it then removes what it has begun. `programs.run` would kill it before that.
+    """
+    command = [sys.executable, "-m", "moorings_core.cli", "up", *arguments]
+    with subprocess.Popen(command, stdin=None if cluster_file is None else subprocess.PIPE, encoding="utf-8") as process:
+        try:
+            process.communicate(cluster_file)
+        except KeyboardInterrupt:
+            process.wait()
+            raise
+    if process.returncode:
+        raise NotUp("the lab did not come up")
+
+
 @contextmanager
 def notice_if_interrupted(name: str) -> Iterator[None]:
-    """Say that a lab outlives Ctrl-C."""
+    """Say so if a lab outlives Ctrl-C."""
     try:
         yield
     except KeyboardInterrupt:
-        say(f"\nThe lab {name} keeps running: `moorings down {name}` deletes it")
+        if layout.load(name) is not None:
+            say(f"\nThe lab {name} keeps running: `moorings down {name}` deletes it")
         raise
 
 
 def _tour(lab: Cluster) -> None:
     with step("kubectl apply of the example hello, and wait"):
+        is_repeated = lab.kubectl("get", "deployment/hello", "--ignore-not-found").stdout != ""
         lab.kubectl("apply", "-f", str(place("examples") / "hello"))
+        if is_repeated:  # evicted pods don't return to a node that was off
+            lab.kubectl("rollout", "restart", "deployment/hello")
         lab.kubectl("rollout", "status", "deployment/hello", "--timeout=60s")
         lab.wait_ready("writer")
     _pods(lab)

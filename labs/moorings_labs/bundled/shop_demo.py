@@ -7,13 +7,12 @@ import sys
 from collections.abc import Sequence
 from contextlib import ExitStack
 
-from moorings_core import programs
 from moorings_core.terminal.progress import say, step
 from moorings_labs.cluster import Cluster
 from moorings_labs.host import kubectl_program
 
 from .bundled_files import place
-from .demo import NotShown, NotUp, notice_if_interrupted
+from .demo import NotShown, notice_if_interrupted, up
 
 ZONE = r"topology\.kubernetes\.io/zone"
 COLUMNS = f"custom-columns=NODE:.metadata.name,ZONE:.metadata.labels.{ZONE},PROVIDER:.spec.providerID"
@@ -27,10 +26,8 @@ def demo(name: str, platforms: Sequence[str]) -> None:
         for like in platforms:
             say(f"\nThe shop on a platform like {like}")
             lab = Cluster(f"{name}-{like}")
-            command = [sys.executable, "-m", "moorings_core.cli", "up", lab.name, "--like", like]  # it limits itself
-            if programs.run(command, stdin=None, stdout=None, stderr=None, timeout=programs.NO_LIMIT, check=False).returncode:
-                raise NotUp("the lab did not come up")
             running.enter_context(notice_if_interrupted(lab.name))
+            up(lab.name, "--like", like)
             _show_shop(lab)
     say("\nWhen you are done:\n" + "\n".join(f"  moorings down {name}-{like}" for like in platforms))
 

@@ -2,14 +2,13 @@
 
 import os
 import re
-import signal
-import subprocess
 from contextlib import ExitStack
 
 import pytest
 
 from moorings_labs.cluster import Cluster, run
 from moorings_labs.pytest_plugin import MOORINGS, Watchdog
+from tests.e2e.cli.interrupted_demo import interrupted_demo
 
 pytestmark = [pytest.mark.lab, pytest.mark.cloud_labs]
 
@@ -35,14 +34,9 @@ def test_after_ctrl_c_it_says_that_the_lab_stays(tmp_path, monkeypatch):
     monkeypatch.setenv("KUBECONFIG", str(tmp_path / "config"))
     name = f"d{os.getpid()}-c"
     lab = Cluster(f"{name}-metal")
-    command = [*MOORINGS, "demo", "--name", name, "--like", "metal", "--like", "gce"]
     with ExitStack() as cleanup:
         for like in ("metal", "gce"):
             cleanup.callback(Watchdog(f"{name}-{like}").act)
-        with subprocess.Popen(command, stderr=subprocess.PIPE, text=True, process_group=0) as demo:
-            assert any("PROVIDER" in line for line in demo.stderr)
-            os.killpg(demo.pid, signal.SIGINT)  # as a terminal does
-            rest = demo.stderr.read()
-        assert demo.returncode == 130
-        assert f"`moorings down {lab.name}` deletes it" in rest
+        said = interrupted_demo("--name", name, "--like", "metal", "--like", "gce", after="PROVIDER")
+        assert f"`moorings down {lab.name}` deletes it" in said
         assert lab.kubectl("get", "nodes", "-o", "name")
