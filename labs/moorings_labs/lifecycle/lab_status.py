@@ -66,7 +66,8 @@ def _condition(state: State, running: int) -> str:
 
 async def status(lab: Lab, *, count_pods: bool = True) -> list[dict[str, str | int]]:
     """Return a row for each node: what the machine says of it, and what the API says when it answers. Then one for each simulated group."""
-    ready, pods = await _known(lab, count_pods) if lab.servers else ({}, Counter[str]())
+    has_api = lab.servers and lab.layout.kubeconfig.exists()  # an incomplete lab may not have got that far
+    ready, pods = await _known(lab, count_pods) if has_api else ({}, Counter[str]())
     _warn_of_short_grace(lab, ready)
     machines: list[dict[str, str | int]] = [
         {
