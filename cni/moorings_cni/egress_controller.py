@@ -17,7 +17,7 @@ from moorings_core.kernel.nftables import NftablesError
 from moorings_core.kernel.rtnetlink import RtnetlinkError
 from moorings_core.log import get_logger
 from moorings_core.pod_network.peers import PeerView, facts, resolve_peers
-from moorings_core.ports.errors import ApiError, NotFound
+from moorings_core.ports.errors import ApiError, NotFound, reason_of
 from moorings_core.ports.network import EGRESS_HELD, EGRESS_LEASE, Attachment, AttachmentKey, NetworkError, Peer
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object
@@ -117,8 +117,8 @@ class EgressController:
             return
         except (ApiError, OSError, TimeoutError) as error:
             if self._namespaces.get(name) is None:
-                raise NetworkError(f"the egress addresses of namespace {name} can't be read: {error}") from error
-            log.warning("reading the Namespace of a new pod failed, using the watch's", namespace=name, error=str(error))
+                raise NetworkError(f"the egress addresses of namespace {name} can't be read: {reason_of(error)}") from error
+            log.warning("reading the Namespace of a new pod failed, using the watch's", namespace=name, error=reason_of(error))
             return
         if requested(namespace) and _version(namespace) > _version(self._namespaces.get(name)):
             self._namespace_changed(None, namespace)

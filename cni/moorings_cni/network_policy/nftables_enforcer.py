@@ -24,7 +24,7 @@ from moorings_core.pod_network import gateway_ports
 from moorings_core.pod_network.gateway_identity import recognizes_gateways
 from moorings_core.pod_network.peers import facts
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import ApiError, NotFound
+from moorings_core.ports.errors import ApiError, NotFound, reason_of
 from moorings_core.ports.network import Attachment, NetworkError
 from moorings_core.ports.objects import Key, Object, key_of, labels_of
 from moorings_core.ports.simulation import REAL_NODES
@@ -391,7 +391,7 @@ class PolicyEnforcer:
                     if cluster or self.cluster_policies.items:
                         answer = answer._replace(namespace=await self._client.get(NAMESPACES, key.namespace))
         except (ApiError, OSError, TimeoutError) as error:
-            log.warning("reading the policies of a new pod failed, using the watch's", pod=str(key), error=str(error))
+            log.warning("reading the policies of a new pod failed, using the watch's", pod=str(key), error=reason_of(error))
         return answer
 
     def _take_answer(self, answer: _Answer) -> None:

@@ -20,7 +20,7 @@ from moorings_core import release
 from moorings_core.client.resources import API_SERVER_LEASES, LEASES
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import ApiError, NotFound
+from moorings_core.ports.errors import ApiError, NotFound, reason_of
 from moorings_core.ports.objects import Object, annotation_of
 
 log = get_logger(__name__)
@@ -106,7 +106,7 @@ class IdentityLease:
             async with asyncio.timeout(1):
                 await self._client.delete(LEASES, self.name, NAMESPACE)
         except (ApiError, TimeoutError) as error:
-            log.info("deleting the identity lease failed", lease=self.name, error=str(error))
+            log.info("deleting the identity lease failed", lease=self.name, error=reason_of(error))
 
 
 def address_of(lease: Object) -> str:

@@ -13,7 +13,7 @@ from datetime import UTC, datetime
 
 from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import ApiError, NotFound
+from moorings_core.ports.errors import ApiError, NotFound, reason_of
 from moorings_core.ports.objects import Object
 
 from .resources import LEASES
@@ -137,4 +137,4 @@ class LeaderElector:
                 if lease.get("spec", {}).get("holderIdentity") == self._identity:
                     await self._client.update(LEASES, {**lease, "spec": {**lease["spec"], "holderIdentity": ""}})
         except (ApiError, OSError, TimeoutError) as error:
-            log.debug("releasing the lease failed", lease=self._name, error=str(error))
+            log.debug("releasing the lease failed", lease=self._name, error=reason_of(error))

@@ -29,6 +29,8 @@ def first_cause(error: BaseException) -> BaseException:
 def reason_of(error: BaseException) -> str:
     """Return what to tell an operator: the text of an error that was raised on purpose, with its type where it was not."""
     cause = first_cause(error)
+    if isinstance(cause, TimeoutError) and not str(cause):  # asyncio's has no text
+        return "timed out"
     return str(cause) if isinstance(cause, (MooringsError, OSError, ImportError)) else f"{type(cause).__name__}: {cause}"
 
 

@@ -1,6 +1,7 @@
 """Node relay: forwarded requests and responses, byte for byte; the backend is a socket with scripted responses."""
 
 import asyncio
+import socket
 import tracemalloc
 
 import pytest
@@ -8,6 +9,7 @@ import pytest
 from moorings_core import patience
 from moorings_core.api.aggregator.aggregation import remote_headers
 from moorings_core.api.requests.context import User
+from moorings_core.api.tunnels import node_relay
 from moorings_core.api.tunnels.node_relay import Endpoint, NodeRelay
 from moorings_core.http.message import Request
 from moorings_core.http.server import HttpServer
@@ -146,3 +148,11 @@ async def test_a_timeout_is_named():
 
     with pytest.raises(ApiError, match=r"dial tcp 192\.0\.2\.1:10250: timed out$"):
         await NodeRelay(None).relay(Endpoint("192.0.2.1", 10250, None, dial=dial), "/", Request("GET", "/", {}, b"", {}))
+
+
+async def test_a_backend_that_never_answers_is_said_to_time_out(monkeypatch):
+    monkeypatch.setattr(node_relay, "HEAD_SECONDS", 0.01)
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        port = silent.getsockname()[1]
+        with pytest.raises(ServiceUnavailable, match=rf"error dialing backend 127\.0\.0\.1:{port}: timed out$"):
+            await NodeRelay(None).relay(Endpoint("127.0.0.1", port, None), "/", request())

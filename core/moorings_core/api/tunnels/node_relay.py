@@ -20,7 +20,7 @@ from moorings_core.client import transport
 from moorings_core.client.transport import VALUE, Dial, InvalidRequest, request_head
 from moorings_core.http.message import Request, Response
 from moorings_core.log import get_logger
-from moorings_core.ports.errors import ApiError, BadRequest, NotFound, ServiceUnavailable
+from moorings_core.ports.errors import ApiError, BadRequest, NotFound, ServiceUnavailable, reason_of
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import is_simulated
 from moorings_core.ports.sites import nat_address
@@ -141,7 +141,7 @@ class NodeRelay:
                 status, headers, repeated = await _read_head(reader)
         except (OSError, TimeoutError, asyncio.IncompleteReadError, ValueError) as error:
             writer.close()
-            raise ServiceUnavailable(f"error dialing backend {endpoint.host}:{endpoint.port}: {error}") from error
+            raise ServiceUnavailable(f"error dialing backend {endpoint.host}:{endpoint.port}: {reason_of(error)}") from error
         kept = {k: v for k, v in headers.items() if k not in HOP_BY_HOP_HEADERS and k != "content-length"}
         if status == 101:
             switched = {k: headers[k] for k in ("upgrade", "connection") if k in headers}
@@ -158,7 +158,7 @@ class NodeRelay:
         try:
             return await transport.open_streams(target, CHUNK)
         except (OSError, TimeoutError) as error:
-            text = f"error dialing backend: dial tcp {endpoint.host}:{endpoint.port}: {str(error) or 'timed out'}"
+            text = f"error dialing backend: dial tcp {endpoint.host}:{endpoint.port}: {reason_of(error)}"
             raise ApiError(text, code=500) from error
 
 
