@@ -1,6 +1,6 @@
 """The next actions for one pod (upstream's computePodActions): which sandbox and containers to create, start or kill. Pure.
 
-Init containers run in order, each to its end; sidecars (restartPolicy Always) must have started; then all containers run at once.
+Init containers run in order, each to its end; sidecars (restartPolicy Always) must have started; then all containers are started.
 What ended is started again as the restart policy says, later each time. Source: upstream's pod lifecycle.
 """
 

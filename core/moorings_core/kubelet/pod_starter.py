@@ -106,6 +106,20 @@ class PodStarter:
             return SANDBOX_RETRY_SECONDS
         return None
 
+    async def containers(self, look: PodSync, operations: Sequence[StartContainer], prepared: Prepared) -> list[float | None]:
+        """Start containers in order, each after the postStart hook of the one before. One that fails holds no other up.
+
+        Proxies of service meshes rely on that order to be up before the application. On a busy node, containerd also fails
+        simultaneous starts in one sandbox, which race for its shim's socket.
+        Source: upstream's pkg/kubelet/kuberuntime/kuberuntime_manager.go, SyncPod.
+        """
+        retries = []
+        for operation in operations:
+            if look.state.unwanted.is_set():
+                break
+            retries.append(await self.container(look, operation, prepared))
+        return retries
+
     async def container(self, look: PodSync, operation: StartContainer, prepared: Prepared) -> float | None:
         """Make and start one run of a container."""
         pod, waiting, name = look.pod, look.state.waiting, operation.name

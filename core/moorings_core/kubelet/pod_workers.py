@@ -444,7 +444,7 @@ class PodWorkers:
             elif isinstance(operation, KillContainer):
                 await self._kill(pod, observed, operation)
         look = PodSync({**pod, "status": self._reporter.generate(pod, observed)}, observed, state, devices)
-        retries += await asyncio.gather(*(self._starter.container(look, o, prepared) for o in starts))
+        retries += await self._starter.containers(look, starts, prepared)
         return min((r for r in retries if r is not None), default=None)
 
     async def _kill(self, pod: Object, observed: RuntimePodStatus, operation: KillContainer) -> None:

@@ -194,12 +194,24 @@ async def test_the_stop_signal_precedes_sigkill_even_with_a_short_grace_period(n
     await until((node.shared / "it").exists, "the container gets the stop signal")
 
 
+async def test_a_container_starts_after_the_post_start_hook_of_the_one_before(node):
+    hook = {"postStart": {"exec": {"command": ["sh", "-c", "sleep 2; echo proxy >> /said/order"]}}}
+    proxy = {"command": ["sleep", "1000"], "lifecycle": hook, **node.mount}
+    application = {"command": ["sh", "-c", "echo application >> /said/order; touch /said/ready; sleep 1000"], **node.mount}
+    await node.run(proxy, application, volumes=[node.volume])
+    await until((node.shared / "ready").exists, "the application runs")
+    assert (node.shared / "order").read_text().split() == ["proxy", "application"]
+
+
 async def test_a_deletion_does_not_wait_for_a_running_post_start_hook(node):
     hook = {"postStart": {"exec": {"command": ["sh", "-c", "touch /said/ready; sleep 1000"]}}}
-    name = await node.run({"command": ["sleep", "1000"], "lifecycle": hook, **node.mount}, volumes=[node.volume])
+    first = {"command": ["sleep", "1000"], "lifecycle": hook, **node.mount}
+    second = {"command": ["touch", "/said/second"], **node.mount}
+    name = await node.run(first, second, volumes=[node.volume])
     await until((node.shared / "ready").exists, "the container runs")
     await node.client.delete(PODS, name, "d")
     await until(partial(has_no_pods, node.client), "the pod is deleted at once")
+    assert not (node.shared / "second").exists()
 
 
 async def test_a_deletion_interrupts_the_restart_of_an_unhealthy_container(node):
