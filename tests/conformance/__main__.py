@@ -41,6 +41,7 @@ from .lists import (
     sample,
     thinned,
     untried,
+    with_upstream_timers,
 )
 from .suite import NOT_RUN, RESULTS, Outcome
 
@@ -142,7 +143,8 @@ def _on_new(file: Path, wanted: Sequence[str], options: argparse.Namespace, resu
     name = f"specs{os.getpid()}"
     watchdog = Watchdog(name)
     try:
-        run([*MOORINGS, "up", "-f", str(file), "--name", name], timeout=240)
+        cluster_file = with_upstream_timers(file) if options.more else file.read_text()
+        run([*MOORINGS, "up", "-f", "-", "--name", name], stdin=cluster_file, timeout=240)
         return _on(Cluster(name), wanted, options, results)
     finally:
         run([*MOORINGS, "down", name], check=False)

@@ -7,6 +7,8 @@ import re
 from collections.abc import Collection, Iterable, Sequence
 from pathlib import Path
 
+import yaml
+
 FOLDER = Path(__file__).parent
 PASSING, QUICK, MORE, STORAGE = (FOLDER / f"{name}.txt" for name in ("passing", "quick", "passing-more", "passing-storage"))
 CEPH, CEPH_LAB = FOLDER / "passing-ceph.txt", FOLDER / "ceph-lab.yaml"
@@ -38,6 +40,16 @@ def lab_of(name: str) -> Path:
     if COREDNS in name or CREDENTIAL_PROVIDER in name:
         return ADDONS_LAB
     return WIDE_LAB if WIDE.search(name) else LAB
+
+
+def with_upstream_timers(lab: Path) -> str:
+    """Return a lab's cluster file with the profile `default`.
+
+    Some specs beyond conformance keep two cores busy. The profile `fast` then takes a node for lost, and evicts the specs' pods.
+    """
+    cluster_file = yaml.safe_load(lab.read_text())
+    cluster_file["lab"]["profile"] = "default"
+    return yaml.safe_dump(cluster_file)
 
 
 def thinned(names: Sequence[str]) -> list[str]:

@@ -1,10 +1,13 @@
 """The lists of upstream's specs, and what a run of them says."""
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
-from tests.conformance import images, programs
+from moorings_core.config import cluster_file
+from moorings_core.ports.cluster import Timing
+from tests.conformance import images, lists, programs
 from tests.conformance.__main__ import _sample, chosen, told
 from tests.conformance.lists import LAB, MORE, PASSING, QUICK, SKIP, SLOW, WIDE_LAB, lab_of, lines, sample, skipped, skips, untried
 from tests.conformance.suite import Outcome
@@ -40,6 +43,12 @@ def test_a_run_counts_what_passed_failed_and_was_not_run():
         "      9.0s  b",
         "4 specs: 1 passed, 2 failed, 1 not run",
     ]
+
+
+def test_a_lab_with_upstream_s_timers_is_otherwise_unchanged():
+    fast = cluster_file.load_file(LAB)
+    patient = cluster_file.load_text(lists.with_upstream_timers(LAB))
+    assert patient == replace(fast, timing=Timing(), lab=replace(fast.lab, profile="default"))
 
 
 def test_each_skipped_spec_has_a_reason():
