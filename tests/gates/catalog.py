@@ -123,7 +123,7 @@ OWN = (
     _own("samples/swap-crashes", SWAP_CRASHES, f"{MOVES} core/swaps"),
     _own("samples/cloud-crashes", f"{CLOUD_CRASHES} {AWS_CLUSTER_CRASHES} {GCE_CLUSTER_CRASHES}", f"{CLOUDS} core/operations"),
     _own("samples/faults", "", f"{NODE} core/server labs/faults", command=FAULTS, parts=FAULT_SAMPLES, is_alone=True),
-    _own("samples/upgrades", "", "core core/agent core/server core/store", command="python -m tests.upgrades 0.3.0"),
+    _own("samples/upgrades", "", "core core/agent core/server core/store", command="python -m tests.upgrades 0.4.0"),
 )
 """The suites of `make test-own`: all that need neither QEMU nor a program that scripts/upstream.sh builds"""
 

@@ -63,10 +63,12 @@ SECOND_MODULES = (
     "moorings_gateway.node.data_plane",
     "moorings_proxy.ebpf.compiler",
 )
+FOURTH_MODULES = (*SECOND_MODULES, "moorings_core.patience")
 RELEASES = (
     Release("0.1.0", "94d2a0b", "19c7ce4c04d2b231", FIRST_MODULES),
     Release("0.2.0", "06c70b10", "5757ba66703d03c1", SECOND_MODULES),
     Release("0.3.0", "700cb9c1", "3194e81b04aea52d", SECOND_MODULES),
+    Release("0.4.0", "f66192ca", "5e9e29a3ddcc6bbd", FOURTH_MODULES),
 )
 
 

@@ -48,7 +48,7 @@ def test_an_old_name_runs_as_a_program_with_its_arguments(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("commit", ["06c70b10", "700cb9c1"])
+@pytest.mark.parametrize("commit", ["06c70b10", "700cb9c1", "f66192ca"])
 def test_every_module_of_a_release_imports(commit):
     """Of 94d2a0b only the recorded modules are kept: 06c70b10 had already renamed its internal ones."""
     listing = subprocess.run(["git", "ls-tree", "-r", "--name-only", commit], cwd=ROOT, capture_output=True, text=True)
