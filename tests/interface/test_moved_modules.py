@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core.compatibility.moved_modules import MOVED
+from moorings_core.compatibility.moved_modules import FROM_IMPORTS, MOVED
 from tests.interface.snapshot import ROOT
 
 DELETED = {
@@ -21,10 +21,21 @@ DELETED = {
 
 
 def test_an_old_name_is_the_same_module_and_hides_no_file():
-    for old, new in MOVED.items():
+    for old, new in (MOVED | FROM_IMPORTS).items():
         assert import_module(old) is import_module(new)
         assert import_module(new).__spec__.name == new
         assert not list(ROOT.glob(f"*/{old.replace('.', '/')}.py"))
+        assert not list(ROOT.glob(f"*/{old.replace('.', '/')}/__init__.py"))
+
+
+@pytest.mark.slow
+def test_an_old_name_can_be_imported_from_its_old_package():
+    """In a new process, because an earlier import leaves the module as an attribute of its package."""
+    lines = []
+    for old, new in MOVED.items():
+        package, _, module = old.rpartition(".")
+        lines.append(f"from {package} import {module} as module; assert module.__name__ == {new!r}, {old!r}")
+    subprocess.run([sys.executable], input="\n".join(lines), text=True, check=True, timeout=100)
 
 
 def test_the_modules_of_a_moved_package_are_loaded_once():

@@ -269,7 +269,7 @@ MOVED = {
     "moorings_proxy.http_pages": "moorings_core.http.pages",
     "moorings_proxy.threads": "moorings_core.threads",
 }
-"""Old name: new name, sorted. A package's entry covers its modules"""
+"""Old name: new name, sorted. A package's entry covers its subpackages and modules"""
 
 RENAMED = {
     "moorings_labs.golden": {"GoldenError": "GoldenImageError"},
@@ -280,8 +280,20 @@ RENAMED = {
 
 def new_name(name: str) -> str | None:
     """Return where a module has moved, None if it has not."""
+    if name in MOVED:
+        return MOVED[name]
     package, _, module = name.rpartition(".")
-    return MOVED.get(name) or (f"{MOVED[package]}.{module}" if package in MOVED else None)
+    new_package = new_name(package) if package else None
+    return f"{new_package}.{module}" if new_package else None
+
+
+def _in_current_package(name: str) -> str:
+    package, _, module = name.rpartition(".")
+    return f"{new_name(package) or package}.{module}"
+
+
+FROM_IMPORTS = {_in_current_package(old): new for old, new in MOVED.items()}
+"""`from OLD_PACKAGE import module` searches under the package's new name, even if the module has moved elsewhere"""
 
 
 def names_moved_to(*modules: str) -> Callable[[str], object]:
@@ -320,5 +332,5 @@ class Finder:
 
     def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
         """Return the spec of an old name."""
-        successor = new_name(name)
+        successor = FROM_IMPORTS.get(name) or new_name(name)
         return ModuleSpec(name, _Loader(successor)) if successor else None  # type: ignore[arg-type]
