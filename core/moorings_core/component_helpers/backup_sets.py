@@ -7,8 +7,8 @@ from collections.abc import Iterable, Sequence
 from moorings_core.limits import MAX_BACKUP_SET_CLAIMS
 from moorings_core.ports.objects import Object, is_deleting, name_of
 
-from .volume_backups import GROUP, awaits_data, task_owner
-from .volume_moves import move_of
+from .volume_backups import task_owner
+from .volume_marks import GROUP, awaits_data, move_of
 
 SELECTORS = ("claimName", "claimNames", "podName", "allClaims")
 """The fields of which a BackupSchedule has exactly one"""

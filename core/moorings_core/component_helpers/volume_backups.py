@@ -10,22 +10,17 @@ from calendar import monthrange
 from typing import TypedDict
 from zoneinfo import ZoneInfo
 
-from moorings_core.ports.objects import Key, Object, annotation_of, annotations_of
+from moorings_core.compatibility.moved_modules import names_moved_to
+from moorings_core.ports.objects import Key, Object, annotations_of
 from moorings_core.values import cron
 
-GROUP = "storage.moorings.dev"
-TASK_PLURALS = {"VolumeBackup": "volumebackups", "VolumeRestore": "volumerestores", "RepositoryRequest": "repositoryrequests"}
+from .volume_marks import AWAITS_DATA, GROUP, is_task_reference
+
 PENDING, PREPARING, RUNNING, COMPLETED, FAILED = "Pending", "Preparing", "Running", "Completed", "Failed"
 PERIODS = ("last", "hourly", "daily", "weekly", "monthly", "yearly")
 """The fields of a retention policy, named as the --keep-* options of `restic forget`"""
 OK, INCOMPLETE, DAMAGED = "ok", "incomplete", "damaged"
 """The states of a backup. INCOMPLETE: its set was never finished, or another backup of the set is missing or damaged"""
-AWAITS_DATA = f"{GROUP}/awaits-data"
-"""Annotation of an unbound claim, with any value: it gets no volume and no pod until a VolumeRestore fills it"""
-HOLD = f"{GROUP}/hold"
-"""Annotation of a claim: while it is there no container starts with the volume. Of a move: its uid, a slash, and its attempt"""
-FILLING = "restore/"
-"""How HOLD starts on a waiting claim. The UID of the VolumeRestore follows"""
 PARTIAL_DATA = f"{GROUP}/partial-data"
 """Annotation of a waiting claim: the volume that a restore found empty and began to write, and which the next one may clear"""
 BINDING_PREFIXES = ("pv.kubernetes.io/", "volume.kubernetes.io/", "volume.beta.kubernetes.io/storage-provisioner", f"{GROUP}/")
@@ -76,17 +71,6 @@ class BackupEntry(TypedDict):
     state: str
 
 
-def filler_of(claim: Object) -> str:
-    """Return the UID of the last VolumeRestore that began to fill a waiting claim, or ""."""
-    hold = annotation_of(claim, HOLD)
-    return hold.removeprefix(FILLING) if hold.startswith(FILLING) else ""
-
-
-def awaits_data(claim: Object) -> bool:
-    """Whether a claim waits for a restore. The annotation means nothing on a claim that got its volume in another way."""
-    return AWAITS_DATA in annotations_of(claim) and (not claim["spec"].get("volumeName") or bool(filler_of(claim)))
-
-
 def waiting_claim(claim: Object) -> Object:
     """Return a copy of a claim that has no volume and waits for a restore."""
     annotations = {name: value for name, value in annotations_of(claim).items() if not name.startswith(BINDING_PREFIXES)}
@@ -106,11 +90,6 @@ def paths_problem(spec: Object) -> str:
         if "\0" in path or not {"", ".", ".."}.isdisjoint(path.split("/")):
             return f"{path[:200]!r} is not a path below the volume's root: expected one such as db/file, without `.` or `..`"
     return ""
-
-
-def is_task_reference(owner: Object) -> bool:
-    """Whether an owner reference names a task. The group counts, because other products have kinds of these names."""
-    return owner["kind"] in TASK_PLURALS and owner.get("apiVersion", "").startswith(f"{GROUP}/")
 
 
 def task_owner(obj: Object) -> Object | None:
@@ -162,3 +141,6 @@ def address_problem(url: str, endpoint: str) -> str:
     if endpoint and not _ENDPOINT.fullmatch(endpoint):
         return f"{endpoint[:200]!r} is not an endpoint: expected https://HOST or http://HOST:PORT, without a path"
     return ""
+
+
+__getattr__ = names_moved_to("moorings_core.component_helpers.volume_marks")

@@ -14,7 +14,7 @@ from moorings_core.scheme.selectors import from_label_selector
 from moorings_core.values.quantity import to_int
 
 from .storage_class import class_of
-from .volume_moves import move_of
+from .volume_marks import move_of
 
 BOUND_BY_CONTROLLER = "pv.kubernetes.io/bound-by-controller"
 OTHER_CLASS = "storageClassName does not match"

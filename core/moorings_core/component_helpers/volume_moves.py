@@ -2,20 +2,13 @@
 
 from __future__ import annotations
 
+from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.ports.objects import Object, annotation_of
 
-from .volume_backups import HOLD as HOLD
-from .volume_backups import is_task_reference
+from .volume_marks import FORGOTTEN, FORMER, ROLE, role_of
 
 PENDING, PROVISIONING, COPYING, HOLDING, SWITCHING, RESUMING = "Pending", "Provisioning", "Copying", "Holding", "Switching", "Resuming"
 COMPLETED, FAILED = "Completed", "Failed"
-MOVE = "storage.moorings.dev/move"
-"""Label of the pods, claims and snapshots that a move or a backup task makes: its uid"""
-MOVED_FROM = "storage.moorings.dev/moved-from"
-"""Annotation of a claim: the volume that it had before. It is written together with the new spec.volumeName"""
-ROLE = "storage.moorings.dev/move-role"
-"""Annotation of a volume that names a claim which has, or is about to get, another one"""
-INCOMING, OUTGOING, FORMER, FORGOTTEN = "incoming", "outgoing", "former", "forgotten"
 FORMER_OF = "storage.moorings.dev/former-volume-of"
 """Label of a volume that is kept after a move: the uid of its claim"""
 POLICY = "storage.moorings.dev/reclaim-policy"
@@ -39,27 +32,6 @@ MAX_GROUP = 16
 """Each move of a group runs a copier process on the same node"""
 
 
-def move_of(obj: Object) -> str:
-    """Return the uid of the move that has made an object, or ""."""
-    return str((obj["metadata"].get("labels") or {}).get(MOVE, ""))
-
-
-def owning_moves(obj: Object) -> list[str]:
-    """Return the uids of an object's owners of the kind VolumeMove, and of backup tasks, which use the same movers."""
-    owners = obj["metadata"].get("ownerReferences") or ()
-    return [owner["uid"] for owner in owners if owner["kind"] == "VolumeMove" or is_task_reference(owner)]
-
-
-def is_mover(pod: Object) -> bool:
-    """Whether a pod stands for an agent's copier: none of its containers is ever started."""
-    return move_of(pod) in owning_moves(pod)
-
-
-def role_of(volume: Object) -> str:
-    """Return the role of a volume in a move, or ""."""
-    return annotation_of(volume, ROLE)
-
-
 def phase_of(move: Object) -> str:
     """Return the phase of a move."""
     return str((move.get("status") or {}).get("phase") or PENDING)
@@ -71,12 +43,6 @@ def is_former(volume: Object) -> bool:
     return role_of(volume) == FORMER and claim is not None and (volume["metadata"].get("labels") or {}).get(FORMER_OF) == claim
 
 
-def is_switched(new: Object, old: Object) -> bool:
-    """Whether an update of a held claim gives it the new volume of a move."""
-    had, has = old["spec"].get("volumeName"), new["spec"].get("volumeName")
-    return bool(had and has and had != has and annotation_of(old, HOLD) and annotation_of(new, MOVED_FROM) == had)
-
-
 def forgetting(volume: Object) -> Object:
     """Return the patch by which a former volume gets its own reclaim policy back: with Delete, its driver deletes it."""
     metadata = {"annotations": {ROLE: FORGOTTEN, KEEP_UNTIL: None}, "labels": {FORMER_OF: None}}
@@ -84,3 +50,6 @@ def forgetting(volume: Object) -> Object:
         "metadata": {**metadata, "resourceVersion": volume["metadata"]["resourceVersion"]},
         "spec": {"persistentVolumeReclaimPolicy": annotation_of(volume, POLICY) or "Retain"},
     }
+
+
+__getattr__ = names_moved_to("moorings_core.component_helpers.volume_marks")

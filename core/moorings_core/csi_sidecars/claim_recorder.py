@@ -10,8 +10,7 @@ from moorings_core.client.resources import NAMESPACES
 from moorings_core.component_helpers import csi_secrets
 from moorings_core.component_helpers.claim_records import ACCESS_MODES, BLOCK, LUKS, ClaimRecord, VolumeState
 from moorings_core.component_helpers.storage_class import class_of
-from moorings_core.component_helpers.volume_backups import awaits_data
-from moorings_core.component_helpers.volume_moves import INCOMING, move_of, role_of
+from moorings_core.component_helpers.volume_marks import INCOMING, awaits_data, move_of, role_of
 from moorings_core.kubelet.csi import secrets
 from moorings_core.kubelet.csi.client import CsiClient, CsiError
 from moorings_core.kubelet.csi.driver_registration import Driver

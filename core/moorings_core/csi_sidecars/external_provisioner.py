@@ -18,7 +18,7 @@ from moorings_core.client.keyed_worker import MAX_BACKOFF, KeyedWorker
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES, VOLUME_ATTRIBUTES_CLASSES
 from moorings_core.component_helpers import class_secrets, csi_secrets
 from moorings_core.component_helpers.storage_class import MADE_WITH, allows_topology, class_of
-from moorings_core.component_helpers.volume_backups import awaits_data, filler_of
+from moorings_core.component_helpers.volume_marks import awaits_data, filler_of
 from moorings_core.kubelet.csi import secrets
 from moorings_core.kubelet.csi.client import CsiError
 from moorings_core.kubelet.csi.driver_registration import Driver

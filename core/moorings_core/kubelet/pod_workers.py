@@ -22,7 +22,7 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import NODES, PODS, SERVICES
 from moorings_core.component_helpers.conditions import is_ready
-from moorings_core.component_helpers.volume_moves import is_mover
+from moorings_core.component_helpers.volume_marks import is_mover
 from moorings_core.log import RepeatFilter, get_logger
 from moorings_core.monitoring.metrics import register_source
 from moorings_core.ports.client import Client

@@ -7,8 +7,9 @@ from contextlib import suppress
 
 from moorings_core.client.resources import BACKUP_REPOSITORIES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, SECRETS
 from moorings_core.component_helpers import volume_backups as backups
+from moorings_core.component_helpers import volume_marks
+from moorings_core.component_helpers.volume_marks import HOLD, move_of
 from moorings_core.component_helpers.volume_matching import size
-from moorings_core.component_helpers.volume_moves import HOLD, move_of
 from moorings_core.limits import MAX_BACKUP_PASSWORD_BYTES
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object, annotation_of, uid_of
@@ -86,7 +87,7 @@ class Orders:
     async def _of_restore(self) -> Object:
         spec = self._task.spec
         claim = await self._node.client.get(PERSISTENT_VOLUME_CLAIMS, spec["claimName"], self._task.namespace)
-        if uid_of(self._task.object) not in (move_of(claim), backups.filler_of(claim)) or not annotation_of(claim, HOLD):
+        if uid_of(self._task.object) not in (move_of(claim), volume_marks.filler_of(claim)) or not annotation_of(claim, HOLD):
             raise JobFailed("ClaimExists", f"claim {spec['claimName']} is no longer held for the restore")
         has_partial_data = annotation_of(claim, backups.PARTIAL_DATA) == self.volume_name()
         return {

@@ -6,7 +6,7 @@ import asyncio
 from functools import partial
 from importlib import import_module
 
-from moorings_core.component_helpers.volume_moves import is_mover
+from moorings_core.component_helpers.volume_marks import is_mover
 from moorings_core.ports.objects import Object
 from moorings_core.supervise import ChangingComponents
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from moorings_core.component_helpers.pod_references import claims
-from moorings_core.component_helpers.volume_moves import is_mover
+from moorings_core.component_helpers.volume_marks import is_mover
 from moorings_core.kubelet.csi.node_stage_publish import CsiMounter
 from moorings_core.kubelet.pod_workers import PodWorkers
 from moorings_core.kubelet.volumes.volume_manager import VolumeManager

@@ -9,7 +9,7 @@ from contextlib import suppress
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import BACKUP_TASKS, VOLUME_MOVES
 from moorings_core.component_helpers.volume_backups import task_owner
-from moorings_core.component_helpers.volume_moves import move_of
+from moorings_core.component_helpers.volume_marks import move_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object
 

@@ -10,7 +10,7 @@ import yaml
 
 from moorings_core.client.resources import BACKUP_REPOSITORIES, VOLUME_BACKUPS
 from moorings_core.component_helpers.pod_pauses import PAUSE
-from moorings_core.component_helpers.volume_backups import AWAITS_DATA
+from moorings_core.component_helpers.volume_marks import AWAITS_DATA
 from moorings_core.kubelet.cgroup_drivers import ROOT, is_unified
 from moorings_core.operations.volumes.repositories import new_object
 from moorings_core.polling import poll

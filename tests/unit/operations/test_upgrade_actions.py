@@ -3,7 +3,7 @@
 import pytest
 
 from moorings_core.client.resources import CONFIG_MAPS, NODES
-from moorings_core.component_helpers.volume_moves import MOVED_FROM
+from moorings_core.component_helpers.volume_marks import MOVED_FROM
 from moorings_core.config import cluster_map, load_text
 from moorings_core.operations.status.upgrade_actions import Usage, required_actions
 from moorings_core.operations.status.upgrade_plan import upgrade_plan

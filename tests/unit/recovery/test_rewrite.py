@@ -6,9 +6,9 @@ import pytest
 
 from moorings_core.client import resources
 from moorings_core.client.resources import CONFIG_MAPS, NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES
-from moorings_core.component_helpers import volume_moves
+from moorings_core.component_helpers import volume_marks
 from moorings_core.component_helpers.storage_class import is_default
-from moorings_core.component_helpers.volume_backups import awaits_data
+from moorings_core.component_helpers.volume_marks import awaits_data
 from moorings_core.operations.clusters.errors import Refused
 from moorings_core.operations.clusters.hosts import Target
 from moorings_core.operations.recovery.archive import Archive
@@ -103,7 +103,7 @@ async def test_a_hand_made_volume_of_a_lost_node_needs_consent(tmp_path, waivers
 async def test_an_unfinished_move_does_not_go_on_and_deletes_nothing(tmp_path):
     claim, volume = bound("data", "a")
     target, incoming = bound("target", "a")
-    claim["metadata"]["annotations"] = {volume_moves.HOLD: "uid-move/1"}
+    claim["metadata"]["annotations"] = {volume_marks.HOLD: "uid-move/1"}
     target["metadata"]["ownerReferences"] = [{"kind": "VolumeMove", "uid": "uid-move"}]
     archive = await archive_of(tmp_path, claim, volume, target, incoming, named("VolumeMove", "move", "default"), pod("db", "a", "data"))
     await rewrite(archive, METAL, MIXED)

@@ -8,6 +8,7 @@ from moorings_core.api.bootstrap import create_missing
 from moorings_core.api.local_client import LocalClient
 from moorings_core.api.requests.context import User
 from moorings_core.client.resources import CONFIG_MAPS, NAMESPACES, NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, VOLUME_MOVES
+from moorings_core.component_helpers import volume_marks
 from moorings_core.component_helpers import volume_moves as marks
 from moorings_core.component_helpers.volume_matching import BOUND_BY_CONTROLLER
 from moorings_core.controllers.controller_ref import reference_to
@@ -54,7 +55,7 @@ class Scene:
         """Create a claim on the volume NAMESPACE-NAME."""
         metadata = {"annotations": {BOUND_BY_CONTROLLER: "yes", "pv.kubernetes.io/bind-completed": "yes"}}
         if move:
-            metadata |= {"labels": {marks.MOVE: move["metadata"]["uid"]}, "ownerReferences": [reference_to(move)]}
+            metadata |= {"labels": {volume_marks.MOVE: move["metadata"]["uid"]}, "ownerReferences": [reference_to(move)]}
         wanted = claim(name, namespace, storage_class="slow", volume=f"{namespace}-{name}", metadata=metadata)
         made = await self._controller_client.create(PERSISTENT_VOLUME_CLAIMS, wanted)
         await self.api.create(volume(f"{namespace}-{name}", storage_class="slow", claim=made, **spec))
@@ -62,7 +63,7 @@ class Scene:
         return await self.client.patch(PERSISTENT_VOLUME_CLAIMS, name, namespace, status, subresource="status")
 
     async def former(self, name, owner, policy="Retain", **spec):
-        metadata = {"annotations": {marks.ROLE: marks.FORMER, marks.POLICY: policy}}
+        metadata = {"annotations": {volume_marks.ROLE: volume_marks.FORMER, marks.POLICY: policy}}
         await self.api.create(volume(name, claim=owner, labels={marks.FORMER_OF: owner["metadata"]["uid"]}, metadata=metadata, **spec))
         await self.client.patch(PERSISTENT_VOLUMES, name, "", {"status": {"phase": "Released"}}, subresource="status")
 

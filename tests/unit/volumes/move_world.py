@@ -7,7 +7,8 @@ from moorings_core.api.apiextensions import volume_move_crd
 from moorings_core.api.local_client import LocalClient
 from moorings_core.api.requests.context import User
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_MOVES
-from moorings_core.component_helpers.volume_moves import HOLD, is_mover, phase_of
+from moorings_core.component_helpers.volume_marks import HOLD, is_mover
+from moorings_core.component_helpers.volume_moves import phase_of
 from moorings_core.controllers.manager import Manager
 from moorings_core.controllers.pvc_pv_protection import ClaimProtection
 from moorings_core.controllers.volumes.moves.controller import VolumeMoveController

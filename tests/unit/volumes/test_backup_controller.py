@@ -11,7 +11,8 @@ from moorings_core.api.local_client import LocalClient
 from moorings_core.api.requests.context import User
 from moorings_core.client import resources as kinds
 from moorings_core.component_helpers import pod_pauses
-from moorings_core.component_helpers.volume_backups import AWAITS_DATA, HOLD, waiting_claim
+from moorings_core.component_helpers.volume_backups import waiting_claim
+from moorings_core.component_helpers.volume_marks import AWAITS_DATA, HOLD
 from moorings_core.controllers import timestamps
 from moorings_core.controllers.manager import Manager
 from moorings_core.controllers.volumes.backups.controller import BackupTaskController

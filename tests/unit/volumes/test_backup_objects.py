@@ -12,7 +12,7 @@ from moorings_core.api.local_client import LocalClient
 from moorings_core.api.requests.context import User
 from moorings_core.client.resources import BACKUP_REPOSITORIES, BACKUP_SCHEDULES, SECRETS, VOLUME_BACKUPS, VOLUME_RESTORES
 from moorings_core.component_helpers.volume_backups import address_problem
-from moorings_core.component_helpers.volume_moves import is_mover
+from moorings_core.component_helpers.volume_marks import is_mover
 from moorings_core.controllers.manager import Manager
 from moorings_core.controllers.volumes.backups import methods
 from moorings_core.controllers.volumes.backups.controller import BackupTaskController

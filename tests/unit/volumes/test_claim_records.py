@@ -2,8 +2,7 @@
 
 import pytest
 
-from moorings_core.component_helpers.volume_backups import AWAITS_DATA, HOLD
-from moorings_core.component_helpers.volume_moves import MOVE, ROLE
+from moorings_core.component_helpers.volume_marks import AWAITS_DATA, HOLD, MOVE, ROLE
 from moorings_core.csi_sidecars.claim_recorder import record_of, state_of
 from moorings_core.operations.volume_scan.adoption import FoundVolume
 from moorings_core.protos import csi_pb2 as csi

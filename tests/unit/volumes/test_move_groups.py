@@ -6,7 +6,8 @@ from collections import Counter
 import pytest
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, POD_DISRUPTION_BUDGETS, VOLUME_MOVES
-from moorings_core.component_helpers.volume_moves import GROUP, HOLD, MAX_GROUP, MOVED_FROM, phase_of
+from moorings_core.component_helpers.volume_marks import HOLD, MOVED_FROM
+from moorings_core.component_helpers.volume_moves import GROUP, MAX_GROUP, phase_of
 from moorings_core.controllers.volumes.moves import groups
 from moorings_core.controllers.volumes.moves.start import is_over
 from moorings_core.ports.objects import Key, annotation_of, name_of

@@ -14,6 +14,7 @@ from moorings_core.client.resources import (
     VOLUME_MOVES,
     VOLUME_SNAPSHOTS,
 )
+from moorings_core.component_helpers import volume_marks
 from moorings_core.component_helpers import volume_moves as marks
 from moorings_core.controllers import timestamps
 from moorings_core.controllers.volumes.moves.preflight import Refused
@@ -101,7 +102,7 @@ async def test_two_pods_do_not_get_a_volume_for_one(scene):
 async def test_the_old_volume_does_not_expire_before_the_pods_run_again(scene):
     data = await scene.bound("data")
     await scene.former("old", data)
-    await scene.annotate("old", {marks.ROLE: marks.OUTGOING})
+    await scene.annotate("old", {volume_marks.ROLE: volume_marks.OUTGOING})
     await scene.api.create(pod("unscheduled", owner=OWNER, volumes=World.using("data")))
     sides = {"source": {"volume": "old", "node": "n1"}, "target": {"volume": "default-data", "node": "n1"}}
     await scene.move(data, {"keepSeconds": 0}, phase="Resuming", readyPods=1, switchTime="2020-01-01T00:00:00Z", **sides)
@@ -110,7 +111,7 @@ async def test_the_old_volume_does_not_expire_before_the_pods_run_again(scene):
     await scene.client.delete(PODS, "unscheduled", "default")
     await scene.user("data")
     assert (await scene.reconcile())["phase"] == "Completed"
-    assert marks.role_of(await scene.volume("old")) == marks.FORGOTTEN
+    assert volume_marks.role_of(await scene.volume("old")) == volume_marks.FORGOTTEN
 
 
 @pytest.mark.parametrize(

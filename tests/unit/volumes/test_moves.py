@@ -9,7 +9,8 @@ from moorings_core.api.admission.node_restriction.volumes import move as node_ma
 from moorings_core.api.local_client import LocalClient
 from moorings_core.api.requests.context import User
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_MOVES
-from moorings_core.component_helpers.volume_moves import HOLD, MOVED_FROM, is_former, role_of
+from moorings_core.component_helpers.volume_marks import HOLD, MOVED_FROM, role_of
+from moorings_core.component_helpers.volume_moves import is_former
 from moorings_core.controllers.volumes.moves.start import is_over
 from moorings_core.ports.errors import Forbidden, Invalid, NotFound
 from moorings_core.supervise import until as unless

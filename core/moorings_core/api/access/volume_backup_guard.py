@@ -8,8 +8,7 @@ from dataclasses import dataclass
 from moorings_core.api.cache.watch_cache import WatchCache
 from moorings_core.api.requests.context import User
 from moorings_core.component_helpers import volume_backups as backups
-from moorings_core.component_helpers.volume_backups import GROUP, TASK_PLURALS
-from moorings_core.component_helpers.volume_moves import is_mover
+from moorings_core.component_helpers.volume_marks import GROUP, TASK_PLURALS, is_mover
 from moorings_core.ports.objects import Key, Object, Resource
 
 from .attributes import Attributes, forbidden

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from moorings_core.component_helpers.storage_class import class_of
-from moorings_core.component_helpers.volume_moves import MOVED_FROM
+from moorings_core.component_helpers.volume_marks import MOVED_FROM
 from moorings_core.ports.objects import Key, Object, annotation_of
 from moorings_core.values import quantity
 

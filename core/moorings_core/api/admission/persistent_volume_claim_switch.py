@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from moorings_core.component_helpers.volume_moves import HOLD, MOVED_FROM, is_switched
+from moorings_core.component_helpers.volume_marks import HOLD, MOVED_FROM, is_switched
 from moorings_core.ports.objects import annotation_of
 
 from .attributes import Attributes

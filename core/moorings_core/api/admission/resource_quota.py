@@ -16,7 +16,8 @@ from moorings_core.api.cache.watch_cache import WatchCache, put_record, store_ke
 from moorings_core.api.server_side_apply import update_tracking
 from moorings_core.component_helpers import quota_evaluators
 from moorings_core.component_helpers.resource_lists import ZERO, ResourceList, add_resources, format_resources, parse_resources
-from moorings_core.component_helpers.volume_backups import GROUP, TASK_PLURALS, repository_key, task_owner
+from moorings_core.component_helpers.volume_backups import repository_key, task_owner
+from moorings_core.component_helpers.volume_marks import GROUP, TASK_PLURALS
 from moorings_core.ports.errors import ApiError, Conflict, Forbidden
 from moorings_core.ports.objects import Key, Object, Resource, key_of
 from moorings_core.ports.store import Operation, PreconditionFailed, PutRecord, Store

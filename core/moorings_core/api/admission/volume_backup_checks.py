@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from moorings_core.component_helpers import volume_backups as backups
+from moorings_core.component_helpers import volume_marks
 from moorings_core.component_helpers.backup_sets import SELECTORS, selection_of
-from moorings_core.component_helpers.volume_backups import GROUP, TASK_PLURALS
-from moorings_core.component_helpers.volume_moves import HOLD
+from moorings_core.component_helpers.volume_marks import GROUP, HOLD, TASK_PLURALS
 from moorings_core.ports.objects import Key, annotation_of
 
 from .attributes import Attributes
@@ -68,7 +68,7 @@ def protect_restore(cluster: ClusterView, a: Attributes) -> None:
     """Refuse to release a claim that a task still fills. Raises Forbidden."""
     if a.old is None or a.context.user.name == CONTROLLERS:
         return
-    is_filled = backups.task_owner(a.old) is not None or backups.filler_of(a.old)
+    is_filled = backups.task_owner(a.old) is not None or volume_marks.filler_of(a.old)
     if is_filled and annotation_of(a.old, HOLD) and not annotation_of(a.new, HOLD):
         raise a.forbidden(f"the claim's data is incomplete, so the annotation {HOLD} has to stay")
 

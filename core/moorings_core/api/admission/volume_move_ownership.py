@@ -5,7 +5,7 @@ Agents exempt mover pods from deadlines, limits and eviction, and the controller
 
 from __future__ import annotations
 
-from moorings_core.component_helpers.volume_moves import MOVE, is_mover, move_of, owning_moves
+from moorings_core.component_helpers.volume_marks import MOVE, is_mover, move_of, owning_moves
 from moorings_core.ports.objects import Object
 
 from .attributes import Attributes

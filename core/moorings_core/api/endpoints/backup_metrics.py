@@ -9,7 +9,7 @@ from prometheus_client.core import GaugeMetricFamily
 from prometheus_client.registry import Collector
 
 from moorings_core.api.cache.watch_cache import WatchCache
-from moorings_core.component_helpers.volume_backups import GROUP
+from moorings_core.component_helpers.volume_marks import GROUP
 from moorings_core.ports.objects import Key, Object, key_of
 
 PREFIX = "moorings_volume_backup"

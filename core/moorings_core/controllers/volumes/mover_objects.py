@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS
-from moorings_core.component_helpers.volume_moves import HOLD, MOVE, move_of
+from moorings_core.component_helpers.volume_marks import HOLD, MOVE, move_of
 from moorings_core.controllers.controller_ref import reference_to
 from moorings_core.controllers.framework import Intent
 from moorings_core.ports.client import Create

@@ -16,7 +16,7 @@ from dataclasses import dataclass
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
 from moorings_core.component_helpers.storage_class import asks_for_class, class_of
-from moorings_core.component_helpers.volume_backups import awaits_data, filler_of
+from moorings_core.component_helpers.volume_marks import INCOMING, OUTGOING, awaits_data, filler_of, move_of, role_of
 from moorings_core.component_helpers.volume_matching import (
     BOUND_BY_CONTROLLER,
     find_volume,
@@ -26,7 +26,6 @@ from moorings_core.component_helpers.volume_matching import (
     mismatch,
     reservation,
 )
-from moorings_core.component_helpers.volume_moves import INCOMING, OUTGOING, move_of, role_of
 from moorings_core.controllers.framework import PendingEvent
 from moorings_core.ports.client import Patch, Write
 from moorings_core.ports.objects import Object, annotations_of

@@ -11,7 +11,7 @@ from contextlib import suppress
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import PODS
-from moorings_core.component_helpers.volume_moves import is_mover
+from moorings_core.component_helpers.volume_marks import is_mover
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict, NotFound
 from moorings_core.ports.objects import Object, is_deleting, key_of, uid_of

@@ -24,7 +24,7 @@ from weakref import WeakValueDictionary
 from moorings_core import atomic_files
 from moorings_core.backoff import Backoff
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
-from moorings_core.component_helpers.volume_moves import HOLD
+from moorings_core.component_helpers.volume_marks import HOLD
 from moorings_core.kernel import mounts, remote_mounts
 from moorings_core.kubelet.token_manager import SECONDS, TokenManager
 from moorings_core.log import get_logger

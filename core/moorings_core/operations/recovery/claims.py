@@ -14,7 +14,8 @@ from moorings_core.client.resources import CONFIG_MAPS, PERSISTENT_VOLUME_CLAIMS
 from moorings_core.component_helpers.node_removal import pinned_values
 from moorings_core.component_helpers.pod_references import claims
 from moorings_core.component_helpers.storage_class import MADE_WITH, class_of
-from moorings_core.component_helpers.volume_backups import AWAITS_DATA, BackupEntry, waiting_claim
+from moorings_core.component_helpers.volume_backups import BackupEntry, waiting_claim
+from moorings_core.component_helpers.volume_marks import AWAITS_DATA
 from moorings_core.component_helpers.volume_matching import size
 from moorings_core.controllers import timestamps
 from moorings_core.controllers.pods import is_finished, node_of

@@ -7,10 +7,20 @@ from __future__ import annotations
 
 from moorings_core.client import resources
 from moorings_core.client.resources import CONFIG_MAPS, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, VOLUME_RESTORES
-from moorings_core.component_helpers import volume_backups, volume_moves
+from moorings_core.component_helpers import volume_backups, volume_marks
 from moorings_core.component_helpers.pod_pauses import PAUSE
-from moorings_core.component_helpers.volume_backups import AWAITS_DATA, is_task_reference
-from moorings_core.component_helpers.volume_moves import HOLD, INCOMING, KEEP_UNTIL, MOVE, OUTGOING, POLICY, ROLE, move_of, role_of
+from moorings_core.component_helpers.volume_marks import (
+    AWAITS_DATA,
+    HOLD,
+    INCOMING,
+    MOVE,
+    OUTGOING,
+    ROLE,
+    is_task_reference,
+    move_of,
+    role_of,
+)
+from moorings_core.component_helpers.volume_moves import KEEP_UNTIL, POLICY
 from moorings_core.ports.objects import Key, Object, annotation_of, annotations_of, key_of, labels_of, name_of, uid_of
 from moorings_core.swaps.backend_swap import phase_of
 
@@ -27,7 +37,7 @@ def remove_unfinished_work(archive: Archive) -> None:
     restores = set(map(uid_of, archive.remove(VOLUME_RESTORES)))
     for resource in resources.BACKUP_TASKS.values():
         archive.remove(resource, lambda task: not volume_backups.is_finished(task))
-    archive.remove(resources.PODS, volume_moves.is_mover)
+    archive.remove(resources.PODS, volume_marks.is_mover)
     for pod in archive.all(resources.PODS):
         remove_annotations(pod, [PAUSE])
     _release_claims(archive, restores)
@@ -40,12 +50,12 @@ def remove_unfinished_work(archive: Archive) -> None:
 
 def _release_claims(archive: Archive, restores: set[str]) -> None:
     for claim in archive.all(PERSISTENT_VOLUME_CLAIMS):
-        if move_of(claim) in restores or volume_backups.awaits_data(claim):
+        if move_of(claim) in restores or volume_marks.awaits_data(claim):
             _mark_unfilled(claim)
         else:
             remove_annotations(claim, [AWAITS_DATA])
         remove_annotations(claim, [HOLD])
-    temporary = {claim["spec"].get("volumeName") for claim in archive.remove(PERSISTENT_VOLUME_CLAIMS, volume_moves.owning_moves)}
+    temporary = {claim["spec"].get("volumeName") for claim in archive.remove(PERSISTENT_VOLUME_CLAIMS, volume_marks.owning_moves)}
     bound = {claim["spec"].get("volumeName") for claim in archive.all(PERSISTENT_VOLUME_CLAIMS)}
     for volume in archive.all(PERSISTENT_VOLUMES):
         remove_annotations(volume, [KEEP_UNTIL])  # the claim may have moved back to this volume

@@ -7,7 +7,7 @@ from contextlib import suppress
 
 from moorings_core.client.paging import all_of
 from moorings_core.client.resources import CONFIG_MAPS, CSI_NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, VOLUME_ATTACHMENTS
-from moorings_core.component_helpers.volume_backups import AWAITS_DATA, awaits_data
+from moorings_core.component_helpers.volume_marks import AWAITS_DATA, awaits_data
 from moorings_core.controllers import timestamps
 from moorings_core.controllers.volumes.attachdetach import attachment_of
 from moorings_core.csi_sidecars.attached_volume_finalizers import finalizer_of

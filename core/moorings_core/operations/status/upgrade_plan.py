@@ -26,7 +26,7 @@ from moorings_core.client.resources import (
     VOLUME_MOVES,
 )
 from moorings_core.component_helpers.source_ranges import requested_ranges
-from moorings_core.component_helpers.volume_moves import MOVED_FROM
+from moorings_core.component_helpers.volume_marks import MOVED_FROM
 from moorings_core.config import ConfigError, cluster_map, installation, load_file, with_lab
 from moorings_core.config.validation import validate
 from moorings_core.health import cluster_findings

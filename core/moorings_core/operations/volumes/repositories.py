@@ -15,6 +15,7 @@ from pathlib import Path
 from moorings_core import atomic_files, text_files
 from moorings_core.client.resources import BACKUP_REPOSITORIES, SECRETS
 from moorings_core.component_helpers import volume_backups as backups
+from moorings_core.component_helpers import volume_marks
 from moorings_core.limits import MAX_BACKUP_PASSWORD_BYTES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, ApiError, Forbidden, MooringsError, NotFound
@@ -23,7 +24,7 @@ from moorings_core.terminal.progress import say
 from moorings_core.volume_copy.backups.job import Repository
 
 MAX_FILE_BYTES = 64 * 1024
-CREATED_FOR = f"{backups.GROUP}/repository"
+CREATED_FOR = f"{volume_marks.GROUP}/repository"
 """Annotation of a Secret: the UID of the BackupRepository with which it was created"""
 
 

@@ -7,15 +7,8 @@ from contextlib import suppress
 from fractions import Fraction
 
 from moorings_core.client.resources import BACKUP_TASKS, PERSISTENT_VOLUME_CLAIMS, VOLUME_RESTORES
-from moorings_core.component_helpers.volume_backups import (
-    COMPLETED,
-    OK,
-    BackupEntry,
-    awaits_data,
-    is_finished,
-    paths_problem,
-    task_owner,
-)
+from moorings_core.component_helpers.volume_backups import COMPLETED, OK, BackupEntry, is_finished, paths_problem, task_owner
+from moorings_core.component_helpers.volume_marks import awaits_data
 from moorings_core.component_helpers.volume_matching import size
 from moorings_core.polling import Attempts
 from moorings_core.ports.client import Client

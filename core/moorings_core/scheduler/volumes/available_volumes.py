@@ -12,8 +12,8 @@ import numpy as np
 from moorings_core.bounded_cache import BoundedCache
 from moorings_core.component_helpers.node_affinity import matches_node_selector
 from moorings_core.component_helpers.storage_class import class_of
+from moorings_core.component_helpers.volume_marks import move_of
 from moorings_core.component_helpers.volume_matching import candidates, is_free, size
-from moorings_core.component_helpers.volume_moves import move_of
 from moorings_core.ports.objects import Object
 from moorings_core.scheduler.state.node_array_types import Booleans
 

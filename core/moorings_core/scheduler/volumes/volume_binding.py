@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
 from moorings_core.component_helpers.node_affinity import matches_node_selector
 from moorings_core.component_helpers.storage_class import allows_topology, class_of
-from moorings_core.component_helpers.volume_backups import awaits_data
+from moorings_core.component_helpers.volume_marks import awaits_data
 from moorings_core.component_helpers.volume_matching import reservation
 from moorings_core.ports.client import Patch, Write
 from moorings_core.ports.objects import Key, Object, annotation_of, key_of

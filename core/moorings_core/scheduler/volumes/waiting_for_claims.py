@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from moorings_core.component_helpers.volume_backups import awaits_data
+from moorings_core.component_helpers.volume_marks import awaits_data
 from moorings_core.ports.objects import Key, Object, annotation_of
 
 from .find_matching_volumes import SELECTED_NODE

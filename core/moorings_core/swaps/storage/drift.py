@@ -10,7 +10,8 @@ from typing import NamedTuple
 from moorings_core.api.bootstrap import storage_objects
 from moorings_core.client.resources import CSI_DRIVERS, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES
 from moorings_core.component_helpers.storage_class import MADE_WITH, class_of, is_default, noted_parameters
-from moorings_core.component_helpers.volume_moves import RETURNED, move_of
+from moorings_core.component_helpers.volume_marks import move_of
+from moorings_core.component_helpers.volume_moves import RETURNED
 from moorings_core.config.storage_choice import OF_CLASS, OF_CSI_DRIVER
 from moorings_core.controllers.volumes.moves.preflight import driver_of, is_ephemeral
 from moorings_core.csi_sidecars.class_parameters import fs_type_of

@@ -10,7 +10,7 @@ from moorings_core.component_helpers import csi_secrets
 from moorings_core.component_helpers.class_secrets import missing_secret_advice
 from moorings_core.component_helpers.quota_evaluators import evaluator_of, in_scopes
 from moorings_core.component_helpers.resource_lists import ZERO, ResourceList, parse_resources
-from moorings_core.component_helpers.volume_moves import MOVE
+from moorings_core.component_helpers.volume_marks import MOVE
 from moorings_core.controllers.volumes.mover_objects import mover_pod
 from moorings_core.controllers.volumes.moves.preflight import least_size
 from moorings_core.ports.client import Client

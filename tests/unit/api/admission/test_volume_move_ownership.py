@@ -5,7 +5,7 @@ import pytest
 from moorings_core.api.local_client import LocalClient
 from moorings_core.api.requests.context import User
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PODS
-from moorings_core.component_helpers.volume_moves import MOVE
+from moorings_core.component_helpers.volume_marks import MOVE
 from moorings_core.ports.errors import Forbidden
 from moorings_testing.builders import claim, pod
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from moorings_core.component_helpers.volume_moves import is_switched
+from moorings_core.component_helpers.volume_marks import is_switched
 from moorings_core.ports.objects import Object
 from moorings_core.scheme.field_errors import FieldError, Path, forbidden, invalid, not_supported, required
 from moorings_core.scheme.validation.formats import named, qualified

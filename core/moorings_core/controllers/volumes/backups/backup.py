@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from moorings_core.client.resources import PERSISTENT_VOLUMES
 from moorings_core.component_helpers.storage_class import class_of, is_encrypted_volume
-from moorings_core.component_helpers.volume_backups import COMPLETED, FAILED, HOLD, PENDING, RUNNING, awaits_data, is_finished
+from moorings_core.component_helpers.volume_backups import COMPLETED, FAILED, PENDING, RUNNING, is_finished
+from moorings_core.component_helpers.volume_marks import HOLD, awaits_data
 from moorings_core.component_helpers.volume_matching import is_bound_to
 from moorings_core.controllers import timestamps
 from moorings_core.controllers.framework import Result

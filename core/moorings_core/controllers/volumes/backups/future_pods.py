@@ -10,7 +10,7 @@ from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERS
 from moorings_core.component_helpers.backup_sets import claims_of_pod
 from moorings_core.component_helpers.pod_references import claims
 from moorings_core.component_helpers.volume_backups import is_finished
-from moorings_core.component_helpers.volume_moves import is_mover
+from moorings_core.component_helpers.volume_marks import is_mover
 from moorings_core.component_helpers.volume_nodes import reaches
 from moorings_core.controllers.pods import is_active, node_of
 from moorings_core.controllers.volumes.moves.placement import takes

@@ -8,8 +8,8 @@ from collections.abc import Callable
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES, VOLUME_RESTORES
 from moorings_core.component_helpers.pod_references import claims
 from moorings_core.component_helpers.storage_class import class_of, encrypts, is_default
-from moorings_core.component_helpers.volume_backups import FAILED, filler_of
-from moorings_core.component_helpers.volume_moves import is_mover
+from moorings_core.component_helpers.volume_backups import FAILED
+from moorings_core.component_helpers.volume_marks import filler_of, is_mover
 from moorings_core.controllers import pods, timestamps
 from moorings_core.controllers.volumes.moves.placement import ZONE, node_for_new_volume, reading_nodes
 from moorings_core.controllers.volumes.moves.preflight import Refused, Wanted

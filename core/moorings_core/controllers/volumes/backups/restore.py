@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
-from moorings_core.component_helpers.volume_backups import FAILED, awaits_data, filler_of
-from moorings_core.component_helpers.volume_moves import HOLD, MOVE
+from moorings_core.component_helpers.volume_backups import FAILED
+from moorings_core.component_helpers.volume_marks import HOLD, MOVE, awaits_data, filler_of
 from moorings_core.controllers import timestamps, writes
 from moorings_core.controllers.framework import Result
 from moorings_core.controllers.volumes.mover_objects import create_held_claim

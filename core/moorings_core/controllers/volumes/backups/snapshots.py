@@ -11,8 +11,8 @@ from moorings_core.client.resources import (
     VOLUME_SNAPSHOT_CONTENTS,
     VOLUME_SNAPSHOTS,
 )
+from moorings_core.component_helpers.volume_marks import move_of
 from moorings_core.component_helpers.volume_matching import is_bound_to, size
-from moorings_core.component_helpers.volume_moves import move_of
 from moorings_core.controllers import writes
 from moorings_core.controllers.framework import Intent, View
 from moorings_core.controllers.volumes.mover_objects import BY_MOVE, create_held_claim

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from moorings_core.client.resources import BACKUP_REPOSITORIES, BACKUP_TASKS, NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
-from moorings_core.component_helpers.volume_backups import COMPLETED, FAILED, PENDING, PREPARING, RUNNING, awaits_data, repository_key
-from moorings_core.component_helpers.volume_moves import move_of
+from moorings_core.component_helpers.volume_backups import COMPLETED, FAILED, PENDING, PREPARING, RUNNING, repository_key
+from moorings_core.component_helpers.volume_marks import awaits_data, move_of
 from moorings_core.controllers import pods, timestamps, writes
 from moorings_core.controllers.framework import Intent, PendingEvent, Result, View
 from moorings_core.controllers.volumes.mover_objects import BY_CLAIM, BY_MOVE, own_metadata

@@ -6,7 +6,8 @@ From the first restore on, the claim is held, so that no agent of any release mo
 from __future__ import annotations
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PODS, VOLUME_RESTORES
-from moorings_core.component_helpers.volume_backups import AWAITS_DATA, FILLING, HOLD, PARTIAL_DATA, awaits_data, filler_of, is_finished
+from moorings_core.component_helpers.volume_backups import PARTIAL_DATA, is_finished
+from moorings_core.component_helpers.volume_marks import AWAITS_DATA, FILLING, HOLD, awaits_data, filler_of
 from moorings_core.controllers.framework import Intent, Result, View
 from moorings_core.controllers.volumes.mover_objects import BY_MOVE
 from moorings_core.controllers.volumes.moves.state import patch

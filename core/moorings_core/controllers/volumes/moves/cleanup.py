@@ -5,22 +5,18 @@ from __future__ import annotations
 from datetime import timedelta
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
+from moorings_core.component_helpers.volume_marks import FORMER, INCOMING, OUTGOING, ROLE, role_of
 from moorings_core.component_helpers.volume_matching import size
 from moorings_core.component_helpers.volume_moves import (
-    FORMER,
     FORMER_OF,
-    INCOMING,
     INCOMPLETE,
     KEEP_UNTIL,
     MOVED_AT,
-    OUTGOING,
     POLICY,
     READ_ON,
     RETURNED,
-    ROLE,
     SWAP,
     is_former,
-    role_of,
 )
 from moorings_core.controllers import timestamps, writes
 from moorings_core.controllers.framework import Intent

@@ -7,9 +7,11 @@ from datetime import datetime
 
 from moorings_core.client import resources
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_MOVES
+from moorings_core.component_helpers import volume_marks
 from moorings_core.component_helpers import volume_moves as moves
 from moorings_core.component_helpers.pod_references import claims as claims_of
-from moorings_core.component_helpers.volume_moves import move_of, phase_of, role_of
+from moorings_core.component_helpers.volume_marks import move_of, role_of
+from moorings_core.component_helpers.volume_moves import phase_of
 from moorings_core.controllers import pods, timestamps, writes
 from moorings_core.controllers.controller_ref import controller_of
 from moorings_core.controllers.framework import LiveRead, Result, View, Watch, WorkKey
@@ -88,7 +90,7 @@ def _resume(state: MoveState) -> Result:
         return state.do(intents)
     if intents := [*cleanup.drop_own(state), *cleanup.settle_switched(state), *budgets.give_back(state)]:
         return state.do(intents)
-    if role_of(state.volume("target") or {"metadata": {}}) == moves.INCOMING:
+    if role_of(state.volume("target") or {"metadata": {}}) == volume_marks.INCOMING:
         return state.wait("waits for the new volume to be bound")
     if waiting := _waiting_movers(state):
         return waiting

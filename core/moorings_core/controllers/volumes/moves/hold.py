@@ -6,8 +6,9 @@ from collections.abc import Sequence
 
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PODS
 from moorings_core.component_helpers.pod_references import claims
+from moorings_core.component_helpers.volume_marks import HOLD
 from moorings_core.component_helpers.volume_matching import size
-from moorings_core.component_helpers.volume_moves import COPYING, HOLD, HOLDING, SWITCHING, phase_of
+from moorings_core.component_helpers.volume_moves import COPYING, HOLDING, SWITCHING, phase_of
 from moorings_core.component_helpers.volume_nodes import is_node_path, reaches
 from moorings_core.controllers import pods
 from moorings_core.controllers.framework import Intent, LiveRead, Result

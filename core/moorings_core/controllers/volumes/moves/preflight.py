@@ -7,8 +7,9 @@ from typing import NamedTuple
 
 from moorings_core.client.resources import PERSISTENT_VOLUMES, STORAGE_CLASSES, VOLUME_ATTRIBUTES_CLASSES
 from moorings_core.component_helpers.storage_class import class_of
+from moorings_core.component_helpers.volume_marks import move_of
 from moorings_core.component_helpers.volume_matching import BOUND_BY_CONTROLLER, size
-from moorings_core.component_helpers.volume_moves import INCOMPLETE, is_former, move_of
+from moorings_core.component_helpers.volume_moves import INCOMPLETE, is_former
 from moorings_core.controllers.controller_ref import controller_of
 from moorings_core.controllers.framework import View
 from moorings_core.controllers.volumes.pv_claim_binder import NO_PROVISIONER

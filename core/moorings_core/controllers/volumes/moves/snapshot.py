@@ -8,7 +8,7 @@ from __future__ import annotations
 from moorings_core.client.resources import STORAGE_CLASSES, VOLUME_SNAPSHOT_CLASSES, VOLUME_SNAPSHOTS
 from moorings_core.component_helpers.snapshot_classes import is_generated
 from moorings_core.component_helpers.storage_class import restoring_class
-from moorings_core.component_helpers.volume_moves import move_of
+from moorings_core.component_helpers.volume_marks import move_of
 from moorings_core.controllers import timestamps
 from moorings_core.controllers.framework import Intent, LiveRead, Result
 from moorings_core.controllers.volumes.pv_claim_binder import SELECTED_NODE

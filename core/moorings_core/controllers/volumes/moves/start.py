@@ -6,16 +6,15 @@ from collections.abc import Iterable, Sequence
 
 from moorings_core.client.resources import PERSISTENT_VOLUMES, VOLUME_MOVES
 from moorings_core.component_helpers.storage_class import class_of
+from moorings_core.component_helpers.volume_marks import INCOMING, ROLE
 from moorings_core.component_helpers.volume_moves import (
     COMPLETED,
     COPYING,
     FAILED,
-    INCOMING,
     INCOMPLETE,
     PENDING,
     PROVISIONING,
     RESUMING,
-    ROLE,
     is_former,
     phase_of,
 )

@@ -9,7 +9,8 @@ from functools import cached_property
 from typing import Any
 
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_MOVES
-from moorings_core.component_helpers.volume_moves import FAILED, FORGOTTEN, HOLD, is_mover, move_of, phase_of, role_of
+from moorings_core.component_helpers.volume_marks import FORGOTTEN, HOLD, is_mover, move_of, role_of
+from moorings_core.component_helpers.volume_moves import FAILED, phase_of
 from moorings_core.controllers import conditions, timestamps, writes
 from moorings_core.controllers.framework import Intent, PendingEvent, Result, View
 from moorings_core.controllers.volumes.attachdetach import claim_keys

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
-from moorings_core.component_helpers.volume_moves import HOLD, INCOMING, MOVED_FROM, OUTGOING, POLICY, ROLE, role_of
+from moorings_core.component_helpers.volume_marks import HOLD, INCOMING, MOVED_FROM, OUTGOING, ROLE, role_of
+from moorings_core.component_helpers.volume_moves import POLICY
 from moorings_core.component_helpers.volume_nodes import reaches
 from moorings_core.controllers.framework import Result
 from moorings_core.controllers.volumes.pv_claim_binder import OLD_PROVISIONER, PROVISIONER, SELECTED_NODE
