@@ -20,7 +20,7 @@ from moorings_core.ports.network import CLAIMS
 from moorings_core.ports.objects import Object, Resource
 from moorings_core.ports.storage import IN_SERVER
 
-from .apiextensions import backend_swap_crd, group_snapshot_crds, snapshot_crds, volume_backup_crds, volume_move_crd
+from .apiextensions import group_snapshot_crds, snapshot_crds
 from .config_passwords import secret_of
 from .flowcontrol import bootstrap_config as flows
 
@@ -32,6 +32,8 @@ _CORE = ("", "v1")
 
 def objects(config: ClusterConfig, text: str, address: str, port: int) -> list[tuple[Resource, Object]]:
     """Return the first objects, in the order in which they can be created."""
+    from .admission import extensions  # commands import this module for `storage_objects`, and need no API server
+
     made = [(Resource(*_CORE, "namespaces", "Namespace", False), _object("v1", "Namespace", n)) for n in NAMESPACES]
     for name, value in PRIORITIES.items():
         resource = Resource("scheduling.k8s.io", "v1", "priorityclasses", "PriorityClass", False)
@@ -49,8 +51,11 @@ def objects(config: ClusterConfig, text: str, address: str, port: int) -> list[t
     made += flows.objects()
     for storage in config.storage:
         made += storage_objects(storage)
-    for definitions in (snapshot_crds, group_snapshot_crds, volume_move_crd, volume_backup_crds, backend_swap_crd):
-        made += definitions.objects()
+    made += snapshot_crds.objects()
+    made += group_snapshot_crds.objects()
+    for extension in extensions.registered():
+        for definitions in extension.definitions:
+            made += definitions()
     return made
 
 

@@ -35,6 +35,7 @@ from .access.oidc import OidcIssuer
 from .access.rbac import RbacAuthorizer
 from .access.registered_nodes import SecretsForRegisteredNodes
 from .access.service_account_tokens import ServiceAccountTokens
+from .admission import extensions
 from .admission.cel_authorizer import cel_authorizer
 from .admission.write_guards import WriteGuards
 from .aggregator.aggregation import Aggregator
@@ -47,7 +48,6 @@ from .bootstrap import create_missing, objects, token_tracking, with_stored_stor
 from .collectors import HistogramCollector
 from .encoding.response_encoding import ResponseEncoder
 from .endpoints import health
-from .endpoints.backup_metrics import VolumeBackupCollector
 from .endpoints.health import Health
 from .endpoints.metrics_endpoint import Metrics
 from .endpoints.non_resource_urls import VERSION, NonResourceUrls
@@ -113,7 +113,7 @@ class ApiServer:
         authenticator = Authenticator(cache, accounts, options.tokens, issuers)
         rbac = RbacAuthorizer(cache)
         indexes = NodeIndexes(cache)
-        nodes = NodeAuthorizer(cache, bootstrap_policy.node_rules(), indexes)
+        nodes = NodeAuthorizer(cache, bootstrap_policy.node_rules(), indexes, extensions.node_secrets)
         access = UnionAuthorizer({"node": nodes, "rbac": SecretsForRegisteredNodes(cache, rbac)})
         self.core.admission.set_authorizer(cel_authorizer(access))
         reviews = Reviews(cache, authenticator, accounts, access, rbac)
@@ -160,7 +160,7 @@ class ApiServer:
         self._http = HttpServer(self.handler, self.fast_path, EarlyAuthentication(authenticator, access))
         for collector in (
             StateCollector(core.scheme, cache, self._flows.watch_tracker, represented.inflight, VERSION),
-            VolumeBackupCollector(cache),
+            *(collector(cache) for extension in extensions.registered() for collector in extension.collectors),
             core.admission.steps,
             core.admission.plugins,
             core.admission.webhooks.calls,

@@ -372,11 +372,13 @@ def controller_manager(server: ApiServer, config: ClusterConfig, pki: Path, cert
     from moorings_core.controllers.node_join import NodeJoin
     from moorings_core.controllers.volumes import volume_controllers
     from moorings_core.controllers.volumes.failover import FailoverController
+    from moorings_core.volumes.controllers.registry import move_and_backup_controllers
 
     client, authority = server.client("system:kube-controller-manager"), certificates.authority
     certify = partial(sign, authority) if authority else None
     extra = [
         *volume_controllers(),
+        *move_and_backup_controllers(),
         FailoverController(config.timing),
         *((NodeCertificateRenewal(authority), NodeJoin(certify, config)) if authority and certify else ()),
     ]

@@ -12,6 +12,7 @@ from moorings_core.api.access.authorizer import UnionAuthorizer
 from moorings_core.api.access.node_authorizer import NODES, PREFIX, NodeAuthorizer
 from moorings_core.api.access.node_view import NodeIndexes
 from moorings_core.api.access.rbac import RbacAuthorizer
+from moorings_core.api.admission.extensions import node_secrets
 from moorings_core.api.admission.node_restriction import NodeRestriction
 from moorings_core.api.requests.context import User
 from moorings_core.ports.client import ObjectList, WatchEvent
@@ -27,8 +28,8 @@ class NodeClient(UserClient):
 
     def __init__(self, api: InMemoryApi, node: str) -> None:
         core, indexes = api.core, NodeIndexes(api.core.cache)
-        rules = bootstrap_policy.node_rules()
-        access = UnionAuthorizer({"node": NodeAuthorizer(core.cache, rules, indexes), "rbac": RbacAuthorizer(core.cache)})
+        nodes = NodeAuthorizer(core.cache, bootstrap_policy.node_rules(), indexes, node_secrets)
+        access = UnionAuthorizer({"node": nodes, "rbac": RbacAuthorizer(core.cache)})
         self._restriction = NodeRestriction(core.cache, node, indexes, access)
         super().__init__(core, access, User(f"{PREFIX}{node}", (NODES, AUTHENTICATED)), self._guard)
         self.refused: list[str] = []

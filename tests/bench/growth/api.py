@@ -30,7 +30,7 @@ from .meter import Meter
 
 QUOTA, RESTRICTION, POLICIES = "admission ResourceQuota", "admission NodeRestriction", "admission policies and webhooks"
 AUTHORIZER, FAN_OUT = "node authorizer", "watches, of each agent its pods and its Node"
-STEPS: tuple[PluginStep, ...] = (*chain.MUTATE, *chain.VALIDATE)
+STEPS: tuple[PluginStep, ...] = (*chain.mutating_steps(), *chain.validating_steps())
 AGENT = User("system:node:n0", ("system:nodes",))
 
 

@@ -32,6 +32,7 @@ from moorings_core.kubelet.csi.driver_registration import PluginWatcher
 from moorings_core.kubelet.csi.node_stage_publish import CsiMounter
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.store.memory import MemoryStore
+from moorings_core.volumes.controllers.registry import move_and_backup_controllers
 from moorings_csi.driver import Driver, DriverOptions
 
 HOSTPATH = "hostpath.csi.moorings.dev"
@@ -130,7 +131,7 @@ async def _running(root):
         await client.create(NAMESPACES, {"metadata": {"name": namespace}})
     await client.create(SERVICE_ACCOUNTS, {"metadata": {"name": "default", "namespace": "d"}})
     manager = Manager(client, ClusterConfig(), resources=[])
-    manager.controllers = [*volume_controllers(), ClaimProtection(), VolumeProtection()]
+    manager.controllers = [*volume_controllers(), *move_and_backup_controllers(), ClaimProtection(), VolumeProtection()]
     agents = Agents(client, root)
     agents.start(manager)
     try:

@@ -11,6 +11,7 @@ from moorings_core.controllers.manager import Manager
 from moorings_core.controllers.volumes import volume_controllers
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError
+from moorings_core.volumes.controllers.registry import move_and_backup_controllers
 from tests.unit.odd_objects import OddObjects
 
 from .simulator import Silent
@@ -25,7 +26,9 @@ async def test_controllers_take_every_object_that_the_api_accepts(caplog):
     await odd.core.cache.load()
     following = asyncio.create_task(odd.core.cache.follow())
     await odd.fill()
-    manager = Manager(odd.client, ClusterConfig(), ca="ca", sign=lambda *claims: "token", extra=volume_controllers())
+    manager = Manager(
+        odd.client, ClusterConfig(), ca="ca", sign=lambda *claims: "token", extra=[*volume_controllers(), *move_and_backup_controllers()]
+    )
     caches = manager._fresh_caches()
     loops = [ControllerLoop(controller, caches, odd.client, Silent()) for controller in manager.controllers]
     for loop in loops:

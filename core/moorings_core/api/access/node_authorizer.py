@@ -6,7 +6,7 @@ Source: upstream's node authorizer.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from moorings_core.api.cache.collection import Change
 from moorings_core.api.cache.watch_cache import WatchCache
@@ -19,10 +19,11 @@ from .attributes import Attributes, Decision
 from .csi_driver_secrets import is_of_driver
 from .node_view import NodeIndexes, NodeView
 from .policy_rules import PolicyRule
-from .volume_backup_guard import secrets_of_movers
 
 NODES, PREFIX = "system:nodes", "system:node:"
 LEASES = "kube-node-lease"
+NodeSecrets = Callable[[WatchCache, str, Sequence[Object]], Iterable[Key]]
+"""Returns further Secrets that a node may read, given its name and its pods"""
 MIRROR = "kubernetes.io/config.mirror"
 ALLOWED = Decision(True)
 READ = ("get", "list", "watch")
@@ -39,8 +40,11 @@ def node_of(user: User) -> str | None:
 class NodeAuthorizer:
     """Authorizes node agents. rules: for resources without a check here. It starts to follow the cache at the first decision."""
 
-    def __init__(self, cache: WatchCache, rules: Iterable[PolicyRule], indexes: NodeIndexes) -> None:
+    def __init__(
+        self, cache: WatchCache, rules: Iterable[PolicyRule], indexes: NodeIndexes, more_secrets: NodeSecrets | None = None
+    ) -> None:
         self._cache, self._rules, self._indexes = cache, tuple(rules), indexes
+        self._more_secrets = more_secrets
         self._pods: dict[str, dict[Key, Object]] = {}
         self._following = False
 
@@ -176,7 +180,7 @@ class NodeAuthorizer:
             return True
         if plural == "secrets" and any(key in self._secrets_of_volumes(pod) for pod in pods):  # in the namespace that the volume names
             return True
-        if plural == "secrets" and key in secrets_of_movers(self._cache, node, pods):
+        if plural == "secrets" and self._more_secrets and key in self._more_secrets(self._cache, node, pods):
             return True
         view = NodeView(self._cache, node, self._indexes)
         return plural == "secrets" and bool(view.find("", "nodes", node)) and is_of_driver(view, key)

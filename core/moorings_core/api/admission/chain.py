@@ -19,10 +19,10 @@ from . import (
     certificate_subject,
     default_classes,
     default_toleration_seconds,
+    extensions,
     limit_ranger,
     namespace_lifecycle,
     persistent_volume_claim_resize,
-    persistent_volume_claim_switch,
     pod_groups,
     pod_resize_validator,
     pod_security,
@@ -32,9 +32,6 @@ from . import (
     service_account,
     storage_object_in_use_protection,
     taint_nodes_by_condition,
-    volume_backup_checks,
-    volume_move_ownership,
-    volume_passphrases,
 )
 from .attributes import Attributes, Operation
 from .plugin import ClusterView, Function, PluginStep
@@ -49,38 +46,42 @@ MAX_KNOWN_PLACES = 4096
 """Operations on resources whose plugins are remembered; custom resources come and go"""
 T = TypeVar("T")
 AuthorizerFactory = Callable[[Attributes], "Ask | None"]
-MUTATE: Sequence[PluginStep] = (
-    *namespace_lifecycle.MUTATE,
-    *limit_ranger.MUTATE,
-    *service_account.MUTATE,
-    *taint_nodes_by_condition.TAINTS,
-    *priority.MUTATE,
-    *default_toleration_seconds.TOLERATIONS,
-    *default_classes.STORAGE_CLASS,
-    *storage_object_in_use_protection.PROTECTED,
-    *pod_groups.PROTECTED,
-    *runtime_class.MUTATE,
-    *default_classes.INGRESS_CLASS_STEPS,
-    *pod_topology_labels.LABELS,
-    *volume_passphrases.MUTATE,
-)
-VALIDATE: Sequence[PluginStep] = (
-    *limit_ranger.VALIDATE,
-    *service_account.VALIDATE,
-    *pod_security.VALIDATE,
-    *priority.VALIDATE,
-    *persistent_volume_claim_resize.RESIZE,
-    *persistent_volume_claim_switch.VALIDATE,
-    *volume_move_ownership.VALIDATE,
-    *volume_backup_checks.VALIDATE,
-    *volume_passphrases.VALIDATE,
-    *runtime_class.VALIDATE,
-    *certificate_subject.VALIDATE,
-    *pod_resize_validator.FEATURES,
-    *pod_resize_validator.RESIZES,
-)
-
 STEP_SECONDS = (0.005, 0.025, 0.1, 0.5, 1.0, 2.5)
+
+
+def mutating_steps() -> Sequence[PluginStep]:
+    """Return the mutating plugins, in order."""
+    return (
+        *namespace_lifecycle.MUTATE,
+        *limit_ranger.MUTATE,
+        *service_account.MUTATE,
+        *taint_nodes_by_condition.TAINTS,
+        *priority.MUTATE,
+        *default_toleration_seconds.TOLERATIONS,
+        *default_classes.STORAGE_CLASS,
+        *storage_object_in_use_protection.PROTECTED,
+        *pod_groups.PROTECTED,
+        *runtime_class.MUTATE,
+        *default_classes.INGRESS_CLASS_STEPS,
+        *pod_topology_labels.LABELS,
+        *(step for extension in extensions.registered() for step in extension.mutating),
+    )
+
+
+def validating_steps() -> Sequence[PluginStep]:
+    """Return the validating plugins, in order."""
+    return (
+        *limit_ranger.VALIDATE,
+        *service_account.VALIDATE,
+        *pod_security.VALIDATE,
+        *priority.VALIDATE,
+        *persistent_volume_claim_resize.RESIZE,
+        *(step for extension in extensions.registered() for step in extension.validating),
+        *runtime_class.VALIDATE,
+        *certificate_subject.VALIDATE,
+        *pod_resize_validator.FEATURES,
+        *pod_resize_validator.RESIZES,
+    )
 
 
 class Admission:
@@ -88,6 +89,8 @@ class Admission:
 
     def __init__(self, cache: WatchCache, store: Store, config: ClusterConfig, scheme: Scheme, dialer: ServiceResolver) -> None:
         self._cluster, self.quotas = ClusterView(cache, config), QuotaEvaluator(cache, store)
+        self._mutating = mutating_steps()
+        self._validating = validating_steps()
         self.policies = Policies(cache, scheme)
         self.webhooks = Webhooks(cache, scheme, WebhookClient(dialer))
         labels = ("type", "operation", "rejected")
@@ -120,8 +123,8 @@ class Admission:
         """Run mutating admission. Raises Forbidden, NotFound and the errors of webhooks."""
         start, rejected = time.perf_counter(), "true"
         try:
-            self._run(MUTATE, a)
-            self.policies.mutate(a, lambda: self._run(MUTATE, a))
+            self._run(self._mutating, a)
+            self.policies.mutate(a, lambda: self._run(self._mutating, a))
             if self.webhooks.concerns(*_place(a)):
                 await self.webhooks.mutate(a, lambda: self._again(a))
             if a.operation in ("CREATE", "UPDATE") and not a.subresource:
@@ -134,7 +137,7 @@ class Admission:
         """Run validating admission. Raises Forbidden and the errors of webhooks."""
         start, rejected = time.perf_counter(), "true"
         try:
-            self._run(VALIDATE, a)
+            self._run(self._validating, a)
             self.policies.validate(a)
             if self.webhooks.concerns(*_place(a)):
                 await self.webhooks.validate(a)
@@ -149,16 +152,16 @@ class Admission:
 
     def _again(self, a: Attributes) -> None:
         """Run the plugins and policies again on an object that webhooks have changed."""
-        self._run(MUTATE, a)
-        self.policies.mutate(a, lambda: self._run(MUTATE, a))
+        self._run(self._mutating, a)
+        self.policies.mutate(a, lambda: self._run(self._mutating, a))
 
     def _run(self, steps: Sequence[PluginStep], a: Attributes) -> None:
         resource = (a.resource.group, a.resource.plural)
-        place = (steps is MUTATE, a.operation, resource, a.subresource)
+        place = (steps is self._mutating, a.operation, resource, a.subresource)
         found = self._known.get(place)
         if found is None:
             found = self._known[place] = tuple((s.plugin, s.function) for s in steps if s.concerns(a.operation, resource, a.subresource))
-        stage, begun = "admit" if steps is MUTATE else "validate", time.perf_counter()
+        stage, begun = "admit" if steps is self._mutating else "validate", time.perf_counter()
         for plugin, function in found:
             rejected = "true"
             try:

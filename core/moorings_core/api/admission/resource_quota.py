@@ -16,15 +16,13 @@ from moorings_core.api.cache.watch_cache import WatchCache, put_record, store_ke
 from moorings_core.api.server_side_apply import update_tracking
 from moorings_core.component_helpers import quota_evaluators
 from moorings_core.component_helpers.resource_lists import ZERO, ResourceList, add_resources, format_resources, parse_resources
-from moorings_core.component_helpers.volume_backups import repository_key, task_owner
-from moorings_core.component_helpers.volume_marks import GROUP, TASK_PLURALS
 from moorings_core.ports.errors import ApiError, Conflict, Forbidden
-from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.ports.objects import Object, Resource, key_of
 from moorings_core.ports.store import Operation, PreconditionFailed, PutRecord, Store
 from moorings_core.scheme.schema import named
 
+from . import extensions
 from .attributes import Attributes
-from .persistent_volume_claim_switch import CONTROLLERS
 
 RESOURCE = Resource("", "v1", "resourcequotas", "ResourceQuota", True)
 TRIES = 20
@@ -146,7 +144,7 @@ class QuotaEvaluator:
     def _take(self, a: Attributes, running: dict[str, tuple[Stored, ResourceList]]) -> None:
         """Add a write's usage to the quotas; `running` has those that earlier writes of the batch have changed. Raises Forbidden."""
         takings, used_by_name = [], {name: used for name, (_, used) in running.items()}
-        may_exceed = a.subresource == "status" or self._is_mover_of_cluster(a)
+        may_exceed = a.subresource == "status" or extensions.may_exceed_quota(self._cache, a)
         for stored in self._quotas(a.key.namespace):
             taking = _taking(a, stored.object, used_by_name.get(stored.object["metadata"]["name"]), may_exceed=may_exceed)
             if taking is not None:
@@ -155,13 +153,6 @@ class QuotaEvaluator:
             used = used_by_name.get(taking.name)
             used = parse_resources((stored.object.get("status") or {}).get("used")) if used is None else used
             running[taking.name] = (stored, add_resources(used, taking.delta))
-
-    def _is_mover_of_cluster(self, a: Attributes) -> bool:
-        """A namespace that has used up its quota must not stop the backup or the restore of the whole cluster."""
-        if a.context.user.name != CONTROLLERS or a.resource.kind != "Pod" or not (owner := task_owner(a.new)):
-            return False
-        task = self._cache.collection(GROUP, TASK_PLURALS[owner["kind"]]).get(Key(a.key.namespace, owner["name"]))
-        return task is not None and repository_key(task.object).namespace == "kube-system"
 
     def _quotas(self, namespace: str) -> Iterable[Stored]:
         return self._cache.collection("", "resourcequotas").select(namespace)

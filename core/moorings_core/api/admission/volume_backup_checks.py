@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from moorings_core.api.cache.watch_cache import WatchCache
 from moorings_core.component_helpers import volume_backups as backups
 from moorings_core.component_helpers import volume_marks
 from moorings_core.component_helpers.backup_sets import SELECTORS, selection_of
@@ -14,6 +15,14 @@ from .plugin import ClusterView, PluginStep
 
 PLUGIN = "VolumeBackups"
 REPOSITORIES = "backuprepositories"
+
+
+def is_mover_of_cluster(cache: WatchCache, a: Attributes) -> bool:
+    """Whether a write is the mover pod of a backup or restore of the whole cluster, which no namespace's quota may stop."""
+    if a.context.user.name != CONTROLLERS or a.resource.kind != "Pod" or not (owner := backups.task_owner(a.new)):
+        return False
+    task = cache.collection(GROUP, TASK_PLURALS[owner["kind"]]).get(Key(a.key.namespace, owner["name"]))
+    return task is not None and backups.repository_key(task.object).namespace == "kube-system"
 
 
 def check_repository(cluster: ClusterView, a: Attributes) -> None:

@@ -6,7 +6,7 @@ import functools
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from moorings_core.api.access import backend_swap_guard, cluster_file_guard, volume_backup_guard
+from moorings_core.api.access import cluster_file_guard
 from moorings_core.api.access.attributes import RBAC, Attributes, forbidden_request, quoted, with_verb
 from moorings_core.api.access.authorizer import UnionAuthorizer
 from moorings_core.api.access.escalation import EscalationCheck
@@ -20,6 +20,7 @@ from moorings_core.config import cluster_map
 from moorings_core.ports.errors import Forbidden
 from moorings_core.ports.objects import Object, Resource
 
+from . import extensions
 from .certificate_signing import BUNDLES, REQUESTS, CertificateSigningGuard
 from .certificate_signing import GROUP as CERTIFICATES
 from .controller_slices import SLICES, ControllerSliceGuard
@@ -58,10 +59,10 @@ class WriteGuards:
         in_system = target.namespace == cluster_map.NAMESPACE
         if in_system and (target.group, target.plural) in cluster_file_guard.RESOURCES and MASTERS not in user.groups:
             guards.append(cluster_file_guard.ClusterFileGuard(self.access, user))
-        if (target.group, target.plural) in (backend_swap_guard.SWAPS, backend_swap_guard.DEFINITIONS) and MASTERS not in user.groups:
-            guards.append(backend_swap_guard.BackendSwapGuard(self.access, user))
-        if (target.group, target.plural) in volume_backup_guard.GUARDED and MASTERS not in user.groups:
-            guards.append(volume_backup_guard.VolumeBackupGuard(self.access, self.cache, user))
+        for extension in extensions.registered():
+            guard_factory = extension.guards.get((target.group, target.plural))
+            if guard_factory and MASTERS not in user.groups:
+                guards.append(guard_factory(self.access, self.cache, user))
         if (target.group, target.plural, target.subresource) == STATUS and MASTERS not in user.groups:
             guards.append(ClaimStatusGuard(self.access, asked))
         if asked.verb in ("update", "patch") and MASTERS not in user.groups:

@@ -1,5 +1,5 @@
 """Volume controllers: binding of PersistentVolumes, attach/detach, claims of ephemeral volumes, protection of VolumeAttributesClasses,
-clean-up of selected nodes and storage capacities after nodes or drivers are gone, VolumeMoves, and backups.
+clean-up of selected nodes and storage capacities after nodes or drivers are gone.
 
 Volumes are provisioned, attached, resized and deleted by drivers (`agent.csi`), never here. Source: upstream's volume controllers.
 """
@@ -12,11 +12,7 @@ from moorings_core.controllers.framework import Controller
 def volume_controllers() -> Sequence[Controller]:
     """Return one of each."""
     from .attachdetach import AttachDetachController
-    from .backups.controller import BackupTaskController
-    from .backups.schedules import BackupScheduleController
     from .ephemeral_volumes import EphemeralVolumeController
-    from .moves.controller import VolumeMoveController
-    from .moves.former_volumes import FormerVolumeController
     from .pv_controller_base import PersistentVolumeController
     from .reschedule_provisioning import SelectedNodeController
     from .stale_storage_capacities import StaleCapacityController
@@ -30,9 +26,5 @@ def volume_controllers() -> Sequence[Controller]:
         AttributesClassProtection(),
         SelectedNodeController(),
         StaleCapacityController(),
-        VolumeMoveController(),
-        FormerVolumeController(),
         StrandedVolumeController(),
-        BackupTaskController(),
-        BackupScheduleController(),
     )

@@ -2,7 +2,7 @@
 
 Parts of the node that share the agent's credentials write more than upstream's kubelet does: for CSI drivers (`volumes`,
 `snapshots`), and for the network, DNS and addresses of load balancers (`network`). Each kind that a rule for nodes names has a
-check here; what an administrator grants to nodes beyond that is not checked.
+check here or in an extension; what an administrator grants to nodes beyond that is not checked.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from functools import partial
 from moorings_core.api.access.attributes import Attributes, Authorizer, forbidden, quoted
 from moorings_core.api.access.node_authorizer import LEASES, MIRROR, NODES, PREFIX
 from moorings_core.api.access.node_view import NodeIndexes, NodeView
+from moorings_core.api.admission.extensions import NodeCheck, node_check
 from moorings_core.api.cache.watch_cache import WatchCache
 from moorings_core.api.requests.context import User
 from moorings_core.component_helpers.pod_references import config_maps, secrets
@@ -51,7 +52,7 @@ class NodeRestriction:
         why = ""
         if own := _CHECKS.get(place):
             why = own(self, operation, subresource, new or {}, old or {})
-        elif part := _PARTS.get(place):
+        elif part := _PARTS.get(place) or node_check(place):
             why = part(self._view, operation, subresource, new or {}, old or {})
         if why:
             raise forbidden(resource.group, resource.plural, obj["metadata"].get("name", ""), why)
@@ -252,15 +253,11 @@ _CHECKS: dict[tuple[str, str], Check] = {
     ("certificates.k8s.io", "podcertificaterequests"): NodeRestriction._certificate,
     ("certificates.k8s.io", "certificatesigningrequests"): NodeRestriction._signing_request,
 }
-Part = Callable[[NodeView, str, str, Object, Object], str]
-"""The same for what parts of a node write beyond upstream's kubelet"""
-_PARTS: dict[tuple[str, str], Part] = {
+_PARTS: dict[tuple[str, str], NodeCheck] = {
     ("", "persistentvolumes"): volumes.volume,
     ("", "persistentvolumeclaims"): volumes.claim,
     ("storage.k8s.io", "volumeattachments"): volumes.attachment,
     ("storage.k8s.io", "csistoragecapacities"): volumes.capacity,
-    ("storage.moorings.dev", "volumemoves"): volumes.move,
-    **{("storage.moorings.dev", plural): volumes.backup_task for plural in ("volumebackups", "volumerestores", "repositoryrequests")},
     ("", "services"): network.service,
     ("discovery.k8s.io", "endpointslices"): network.endpoint_slice,
     ("", "configmaps"): network.config_map,
@@ -268,6 +265,7 @@ _PARTS: dict[tuple[str, str], Part] = {
     **{(kind.group, kind.contents): partial(snapshots.content, kind) for kind in (VOLUME_SNAPSHOT, GROUP_SNAPSHOT)},
     **{(kind.group, kind.classes): snapshots.snapshot_class for kind in (VOLUME_SNAPSHOT, GROUP_SNAPSHOT)},
 }
+"""The checks of what parts of a node write beyond upstream's kubelet"""
 
 
 def is_reserved_label(label: str) -> bool:

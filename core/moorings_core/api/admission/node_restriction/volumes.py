@@ -1,4 +1,4 @@
-"""NodeRestriction for volumes: PersistentVolumes, claims, VolumeAttachments, CSIStorageCapacities, VolumeMoves.
+"""NodeRestriction for volumes: PersistentVolumes, claims, VolumeAttachments, CSIStorageCapacities.
 
 Upstream's kubelet writes only the status of its pods' claims; the rest is what upstream gives to the service
 accounts of external-provisioner, external-attacher and external-resizer, which the agent stands in for. A volume that a node makes has
@@ -174,19 +174,3 @@ def capacity(view: NodeView, operation: str, subresource: str, new: Object, old:
     if operation == "UPDATE" and any(new.get(part) != old.get(part) for part in ("nodeTopology", "storageClassName")):
         return "may only update the capacity of a CSIStorageCapacity"
     return ""
-
-
-def move(view: NodeView, operation: str, subresource: str, new: Object, old: Object) -> str:
-    """Return why a node may not write a VolumeMove."""
-    status = old.get("status") or {}
-    own = tuple(part for side, part in (("source", "sender"), ("target", "receiver")) if (status.get(side) or {}).get("node") == view.node)
-    if operation == "UPDATE" and own and MutableFields(status=own).covers(new, old):
-        return ""
-    return "may only update status.sender of VolumeMoves from the node, and status.receiver of those to it"
-
-
-def backup_task(view: NodeView, operation: str, subresource: str, new: Object, old: Object) -> str:
-    """Return why a node may not write a VolumeBackup, a VolumeRestore or a RepositoryRequest."""
-    if operation == "UPDATE" and (old.get("status") or {}).get("node") == view.node and MutableFields(status=("mover",)).covers(new, old):
-        return ""
-    return "may only update status.mover of the tasks that run on the node"

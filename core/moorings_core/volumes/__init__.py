@@ -1,0 +1,1 @@
+"""Moves and backups of volume data."""

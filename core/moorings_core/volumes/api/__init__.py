@@ -1,0 +1,1 @@
+"""The API server's part of moves and backups."""
