@@ -7,8 +7,8 @@ import sys
 
 import click
 
+from moorings_core.command_errors import BadArgument
 from moorings_core.config.installation import Flags
-from moorings_core.operations.errors import BadArgument
 from moorings_core.operations.uninstall import installed
 from moorings_core.operations.uninstall.stages import Uninstallation
 from moorings_core.terminal.plan_review import announce_host

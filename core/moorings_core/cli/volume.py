@@ -139,7 +139,7 @@ def forget(
 
     Example: moorings volume forget data-db-0
     """
-    from moorings_core.operations.volumes import verbs
+    from moorings_core.operations.volumes import forgetting
 
     if every == (claim is not None):
         raise click.UsageError("name one claim, or give --all")
@@ -151,7 +151,7 @@ def forget(
     key = None if claim is None else claim_key(claim, namespace)
     scope = namespace if is_scoped else ""
     preview = cluster.announce(dry_run=dry_run, output=output)
-    cluster.run(lambda client: verbs.forget(client, key, timeout, namespace=scope, dry_run=dry_run, preview=preview))
+    cluster.run(lambda client: forgetting.forget(client, key, timeout, namespace=scope, dry_run=dry_run, preview=preview))
 
 
 def _common(options: dict[str, Any]) -> dict[str, Any]:

@@ -108,6 +108,7 @@ MOVED = {
     "moorings_core.metrics_protobuf": "moorings_core.monitoring.metrics_protobuf",
     "moorings_core.moved_modules": "moorings_core.compatibility.moved_modules",
     "moorings_core.native_histogram": "moorings_core.monitoring.native_histogram",
+    "moorings_core.operations.errors": "moorings_core.command_errors",
     "moorings_core.operations.status.backup_findings": "moorings_core.health.backup_findings",
     "moorings_core.operations.status.cluster_findings": "moorings_core.health.cluster_findings",
     "moorings_core.operations.status.volume_findings": "moorings_core.health.volume_findings",

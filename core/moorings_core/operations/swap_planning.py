@@ -8,6 +8,7 @@ from dataclasses import replace
 from moorings_core.client.http import HttpClient
 from moorings_core.client.paging import all_of
 from moorings_core.client.resources import BACKEND_SWAPS, NODES
+from moorings_core.command_errors import SwapTimeout
 from moorings_core.config.diff import changed_fields
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Forbidden
@@ -16,7 +17,7 @@ from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.swaps.backend_swap import TIMED_OUT, Phase, Spec, Status, phase_of, section_of, target_of, waivers_of
 from moorings_core.swaps.choice import Choice, config_of
 from moorings_core.swaps.forecast import drains_nodes, forecast
-from moorings_core.swaps.requests import SwapRefused, SwapTimeout, create_swap, delete_dry_run, watch_swap
+from moorings_core.swaps.requests import SwapRefused, create_swap, delete_dry_run, watch_swap
 from moorings_core.swaps.stored_file import read_file
 from moorings_core.terminal.plan_review import Review
 from moorings_core.terminal.plans import Method, Plan, PlanStep, counted

@@ -8,6 +8,7 @@ from moorings_core import problems
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import BACKEND_SWAPS, CONFIG_MAPS
+from moorings_core.command_errors import SwapTimeout
 from moorings_core.config import ConfigError
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.ports.client import Client
@@ -16,7 +17,7 @@ from moorings_core.ports.objects import Object, annotations_of
 from . import stored_file
 from .backend_swap import Spec, phase_of
 from .choice import Choice, Section
-from .requests import SwapRefused, SwapTimeout, run_swap
+from .requests import SwapRefused, run_swap
 from .steps import ServerSteps
 
 

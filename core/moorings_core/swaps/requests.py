@@ -10,6 +10,7 @@ from contextlib import suppress
 
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import BACKEND_SWAPS
+from moorings_core.command_errors import SwapTimeout
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
 from moorings_core.ports.objects import Object, is_deleting, name_of, uid_of
@@ -26,12 +27,6 @@ OUTCOMES = {Phase.REFUSED: "; nothing was changed", Phase.ROLLED_BACK: "; the sw
 
 class SwapRefused(MooringsError):
     """The swap is not possible; the message says whether it was refused, rolled back or left unfinished."""
-
-
-class SwapTimeout(MooringsError):
-    """The swap has not completed in time; the message says what became of it."""
-
-    exit_code = 3
 
 
 async def create_swap(client: Client, spec: Spec) -> Object:

@@ -6,6 +6,7 @@ import time
 from collections.abc import Mapping
 from pathlib import Path
 
+from moorings_core.command_errors import SwapTimeout as SwapTimeout
 from moorings_core.config.cluster_map import FILE as FILE
 from moorings_core.config.cluster_map import NAME as NAME
 from moorings_core.config.cluster_map import NAMESPACE as NAMESPACE
@@ -14,7 +15,6 @@ from moorings_core.operations.swapping import present_choice
 from moorings_core.ports.client import Client
 from moorings_core.swaps.backend_swap import Spec
 from moorings_core.swaps.requests import SwapRefused as SwapRefused
-from moorings_core.swaps.requests import SwapTimeout as SwapTimeout
 from moorings_core.swaps.requests import run_swap
 
 SENDS = "moorings.dev/network-sends"

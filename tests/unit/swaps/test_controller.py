@@ -8,10 +8,11 @@ from tests.packages import importable, install
 from moorings_core import patience
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.resources import BACKEND_SWAPS, CONFIG_MAPS, NODES
+from moorings_core.command_errors import SwapTimeout
 from moorings_core.config import with_backend
 from moorings_core.ports.errors import Invalid
 from moorings_core.swaps import controller, phases
-from moorings_core.swaps.requests import SwapRefused, SwapTimeout, create_swap, run_swap, watch_swap
+from moorings_core.swaps.requests import SwapRefused, create_swap, run_swap, watch_swap
 from moorings_core.swaps.stored_file import edit_file
 from moorings_testing import until
 

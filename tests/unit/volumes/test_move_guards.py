@@ -19,7 +19,7 @@ from moorings_core.component_helpers import volume_moves as marks
 from moorings_core.controllers import timestamps
 from moorings_core.controllers.volumes.moves.preflight import Refused
 from moorings_core.controllers.volumes.moves.state import own_name
-from moorings_core.operations.volumes import verbs
+from moorings_core.operations.volumes import forgetting, verbs
 from moorings_core.ports.objects import annotation_of
 from moorings_testing import claim, node, pod, volume
 
@@ -146,7 +146,7 @@ async def test_the_target_of_a_return_neither_expires_nor_is_used_once_forgotten
     await scene.move(data, {"volumeName": "old", "discardChanges": True})
     assert (await scene.reconcile())["phase"] == "Copying"
     with pytest.raises(Refused, match="still needed by an unfinished move"):
-        await verbs.forget(scene.client, DATA, 1)
+        await forgetting.forget(scene.client, DATA, 1)
     await scene.client.patch(PERSISTENT_VOLUMES, "old", "", marks.forgetting(await scene.volume("old")))
     assert (await scene.reconcile())["phase"] == "Failed"
 

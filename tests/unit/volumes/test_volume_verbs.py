@@ -7,14 +7,14 @@ from click.testing import CliRunner
 
 from moorings_core.cli.volume import volume as command
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUMES, VOLUME_MOVES
+from moorings_core.command_errors import SwapTimeout
 from moorings_core.component_helpers.volume_moves import is_former
 from moorings_core.controllers.volumes.moves.preflight import Refused
 from moorings_core.controllers.volumes.stranded_volumes import StrandedVolumeController
 from moorings_core.health.snapshot import Snapshot
 from moorings_core.health.volume_findings import stranded_volumes
-from moorings_core.operations.volumes import following, verbs
+from moorings_core.operations.volumes import following, forgetting, verbs
 from moorings_core.operations.volumes.former_volumes import forget, former_volumes
-from moorings_core.swaps.requests import SwapTimeout
 from moorings_core.swaps.storage.cluster_view import read_view
 
 from .move_scenes import DATA, Scene, on_node
@@ -34,12 +34,12 @@ async def test_forget_stays_with_its_claim_or_namespace_and_a_dry_run_changes_no
     await scene.former("own", data)
     await scene.former("namesake", {"metadata": data["metadata"] | {"uid": "earlier"}})
     await scene.former("elsewhere", await scene.bound("data", "other"))
-    await verbs.forget(scene.client, None, 1, dry_run=True)
+    await forgetting.forget(scene.client, None, 1, dry_run=True)
     assert "forget own" in capsys.readouterr().out
     assert await kept(scene) == {"own", "namesake", "elsewhere"}
-    await verbs.forget(scene.client, DATA, 1)
+    await forgetting.forget(scene.client, DATA, 1)
     assert await kept(scene) == {"namesake", "elsewhere"}
-    await verbs.forget(scene.client, None, 1, namespace="default")
+    await forgetting.forget(scene.client, None, 1, namespace="default")
     assert await kept(scene) == {"elsewhere"}
 
 
@@ -76,7 +76,7 @@ async def test_a_volume_of_a_deleted_node_is_reported_and_does_not_stop_forget(s
     result = StrandedVolumeController().reconcile(("", "gone"), await read_view(scene.client), datetime.now(UTC))
     assert [event.reason for event in result.events] == ["VolumeNodeGone"]
     with pytest.raises(Refused, match="its node no longer exists"):
-        await verbs.forget(scene.client, None, 60)
+        await forgetting.forget(scene.client, None, 60)
     assert await kept(scene) == {"gone"}
 
 

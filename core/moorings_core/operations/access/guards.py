@@ -7,7 +7,7 @@ from moorings_core.api.access.policy_rules import PolicyRule
 from moorings_core.api.access.service_account_tokens import account_user
 from moorings_core.client.paging import all_of
 from moorings_core.client.resources import CLUSTER_ROLES, NAMESPACES, SERVICE_ACCOUNTS, SUBJECT_ACCESS_REVIEWS
-from moorings_core.operations.errors import BadArgument
+from moorings_core.command_errors import BadArgument
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object, labels_of, name_of

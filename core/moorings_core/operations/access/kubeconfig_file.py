@@ -11,7 +11,7 @@ import yaml
 
 from moorings_core import atomic_files
 from moorings_core.client.kubeconfig import Credentials
-from moorings_core.operations.errors import BadArgument
+from moorings_core.command_errors import BadArgument
 from moorings_core.pki.kubeconfig import AUTHORITY, SERVER_NAME
 
 

@@ -10,8 +10,8 @@ from functools import partial
 from pathlib import Path
 
 from moorings_core import atomic_files
+from moorings_core.command_errors import BadArgument
 from moorings_core.config.backends import create
-from moorings_core.operations.errors import BadArgument
 from moorings_core.ports.cluster import StoreConfig
 from moorings_core.ports.store import Record, Store, StoreContext, UnfinishedCopy, open_for_copy
 from moorings_core.server.store_choice import UNFINISHED

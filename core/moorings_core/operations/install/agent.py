@@ -11,9 +11,9 @@ from pathlib import Path
 from moorings_core.client.kubeconfig import load
 from moorings_core.client.problem_reports import node_problems
 from moorings_core.client.resources import NODES
+from moorings_core.command_errors import BadArgument
 from moorings_core.config.installation import Flags
 from moorings_core.operations.admin_client import with_client
-from moorings_core.operations.errors import BadArgument
 from moorings_core.pki.join_token import JoinToken
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.ports.objects import Object

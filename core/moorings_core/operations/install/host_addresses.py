@@ -7,8 +7,8 @@ import socket
 from contextlib import suppress
 from urllib.parse import urlsplit
 
+from moorings_core.command_errors import BadArgument
 from moorings_core.config.installation import Flags
-from moorings_core.operations.errors import BadArgument
 
 
 def node_addresses(installed: Flags | None, url: str) -> list[str]:

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from moorings_core.addresses import url_host
+from moorings_core.command_errors import BadArgument
 from moorings_core.config import installation, load_file
-from moorings_core.operations.errors import BadArgument
 from moorings_core.pki.authority import Authority
 from moorings_core.pki.join_request import MAX_NAME
 from moorings_core.pki.node_credentials import NodeCredentials

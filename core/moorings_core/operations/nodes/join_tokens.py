@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import SECRETS
-from moorings_core.operations.errors import BadArgument
+from moorings_core.command_errors import BadArgument
 from moorings_core.pki import join_token
 from moorings_core.pki.join_token import NAMESPACE, PREFIX, JoinToken
 from moorings_core.ports.errors import MooringsError

@@ -8,6 +8,7 @@ from contextlib import suppress
 from typing import Any
 
 from moorings_core.client.resources import CONFIG_MAPS, STORAGE_CLASSES, VOLUME_MOVES
+from moorings_core.command_errors import BadArgument
 from moorings_core.component_helpers.volume_moves import SWAP
 from moorings_core.config import load_text
 from moorings_core.config.backends import UnknownBackend, installed
@@ -15,7 +16,6 @@ from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.config.parameters import ignored, problems, uses
 from moorings_core.config.storage_choice import drivers, kept_drivers
 from moorings_core.operations import swapping
-from moorings_core.operations.errors import BadArgument
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object

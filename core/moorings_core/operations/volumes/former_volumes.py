@@ -8,6 +8,7 @@ from contextlib import suppress
 from dataclasses import replace
 
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUMES, VOLUME_MOVES
+from moorings_core.command_errors import SwapTimeout
 from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.component_helpers.volume_moves import FORMER_OF, MOVED_AT, POLICY, forgetting, is_former
 from moorings_core.component_helpers.volume_nodes import is_stranded, stranded_advice
@@ -17,7 +18,6 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.losses import Loss, LossKind, ObjectName
 from moorings_core.ports.objects import Key, Object, annotation_of, name_of
-from moorings_core.swaps.requests import SwapTimeout
 from moorings_core.swaps.storage.cluster_view import listed
 from moorings_core.terminal.plans import Method, PlanStep
 

@@ -7,19 +7,19 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, STATEFUL_SETS, VOLUME_MOVES
+from moorings_core.command_errors import SwapTimeout
+from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.component_helpers.storage_class import class_of
 from moorings_core.component_helpers.volume_moves import COMPLETED, FORMER_OF, KEEP_UNTIL, RESUMING, phase_of
 from moorings_core.controllers import timestamps
 from moorings_core.controllers.volumes.moves.preflight import Refused, kubectl
 from moorings_core.controllers.volumes.moves.start import is_over
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import Conflict, Forbidden, MooringsError, NotFound
+from moorings_core.ports.errors import Forbidden, MooringsError, NotFound
 from moorings_core.ports.losses import Loss, LossKind, ObjectName
 from moorings_core.ports.objects import Key, Object, annotation_of, key_of, name_of
-from moorings_core.swaps.requests import SwapTimeout
 from moorings_core.swaps.storage import moves
 from moorings_core.swaps.storage.cluster_view import listed, read_view
-from moorings_core.swaps.storage.leftovers import drop_unused_drivers
 from moorings_core.terminal import output
 from moorings_core.terminal.plan_review import TEXT_PREVIEW, Preview
 from moorings_core.terminal.plans import Method, PlanStep
@@ -85,7 +85,7 @@ async def back(
     client: Client, claim: Key, spec: Object, *, dry_run: bool, wait: bool, any_sector_size: bool = False, preview: Preview = TEXT_PREVIEW
 ) -> None:
     """Return a claim to the volume that it had last."""
-    former = {"volumeName": (await _former_volumes_of(client, claim))[-1]["metadata"]["name"]}
+    former = {"volumeName": (await former_volumes_of(client, claim))[-1]["metadata"]["name"]}
     await move(client, claim, spec | former, dry_run=dry_run, wait=wait, any_sector_size=any_sector_size, preview=preview)
 
 
@@ -105,29 +105,6 @@ async def cancel(
     await _delete(client, running, timeout)
     volume = (await client.get(PERSISTENT_VOLUME_CLAIMS, claim.name, claim.namespace))["spec"].get("volumeName")
     print(f"{claim} has the volume {volume}" if volume else f"{claim} has no volume")
-
-
-async def forget(
-    client: Client, claim: Key | None, timeout: float, *, namespace: str = "", dry_run: bool = False, preview: Preview = TEXT_PREVIEW
-) -> None:
-    """Give up the former volumes of a claim; without one, those of a namespace or of all. One that fails does not stop the others."""
-    kept = await (former_volumes.former_volumes(client) if claim is None else _former_volumes_of(client, claim))
-    kept = [volume for volume in kept if namespace in ("", former_volumes.claim_of(volume).namespace)]
-    if not kept:
-        say(f"no former volumes are kept in {f'namespace {namespace}' if namespace else 'any namespace'}")
-    if dry_run:
-        preview.show(*await former_volumes.forgetting_steps(client, kept))
-        return
-    failures: list[MooringsError] = []
-    for volume in kept:
-        try:
-            print(await former_volumes.forget(client, volume, timeout))
-        except (Refused, SwapTimeout, Conflict) as error:
-            failures.append(error)
-    for backend in await drop_unused_drivers(client):
-        print(f"the driver of {backend} has no volumes left, and stops")
-    if failures:
-        raise failures[0] if len(failures) == 1 else Refused("\n  ".join(map(str, failures)))
 
 
 async def show(client: Client, namespace: str, form: str) -> None:
@@ -164,7 +141,7 @@ async def _unfinished(client: Client, claim: Key) -> list[Object]:
     ]
 
 
-async def _former_volumes_of(client: Client, claim: Key) -> list[Object]:
+async def former_volumes_of(client: Client, claim: Key) -> list[Object]:
     """Return at least one. While a claim exists, the volumes of an earlier claim with the same name are not its own."""
     by_name = kept = await former_volumes.former_volumes(client, claim)
     with suppress(NotFound):
@@ -204,3 +181,6 @@ def _kept(volume: Object) -> output.Row:
     claim = former_volumes.claim_of(volume)
     about = {"former volume": volume["metadata"]["name"], "class": class_of(volume), "size": volume["spec"]["capacity"]["storage"]}
     return {"namespace": claim.namespace, "claim": claim.name, **about, "kept until": annotation_of(volume, KEEP_UNTIL) or NO_EXPIRY}
+
+
+__getattr__ = names_moved_to("moorings_core.operations.volumes.forgetting")

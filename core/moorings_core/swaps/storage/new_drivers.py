@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Iterable
 
 from moorings_core.client.resources import CSI_DRIVERS, CSI_NODES, CSI_STORAGE_CAPACITIES, NODES
+from moorings_core.command_errors import SwapTimeout
 from moorings_core.component_helpers.csi_names import CAPACITY_DRIVER
 from moorings_core.component_helpers.csi_nodes import capacity_test, drivers_by_node
 from moorings_core.config.storage_choice import ERROR, Drivers, backend_of, is_cloud_disks
@@ -16,7 +17,7 @@ from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.ports.sites import SITE
 from moorings_core.swaps.directives import has_agent
 from moorings_core.swaps.node_barrier import some
-from moorings_core.swaps.requests import SwapRefused, SwapTimeout
+from moorings_core.swaps.requests import SwapRefused
 
 from .class_plan import provisioner
 from .cluster_view import listed

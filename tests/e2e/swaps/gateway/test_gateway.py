@@ -10,8 +10,9 @@ from pathlib import Path
 import pytest
 
 from moorings_core.client.http import HttpClient
+from moorings_core.command_errors import SwapTimeout
 from moorings_core.kernel.namespaces import call_in
-from moorings_core.swaps.requests import SwapRefused, SwapTimeout, run_swap
+from moorings_core.swaps.requests import SwapRefused, run_swap
 from moorings_labs.node import node_processes
 from tests.e2e.gateway.test_lab import may_read_fragments
 from tests.e2e.lab import places
