@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from functools import partial
 from typing import Any
 
@@ -23,7 +23,6 @@ from moorings_core.ports.objects import Object
 
 from .balanced_nodes import BalancedNodes
 from .context import Cloud
-from .facts_reader import FactsReader
 from .member_lists import MemberLists
 from .service_sync import LatestServices, ServiceSync
 from .services import classes_of, ingress_of, is_changed, needs_cleanup, stack_of, wants_load_balancer, with_mode
@@ -33,6 +32,27 @@ from .stack_queue import StackQueue
 log = get_logger(__name__)
 REMEMBERED = 10_000
 """Stacks that were deleted here and are remembered"""
+
+
+class FactsReader:
+    """Reads the cloud's facts before their time when something is missing from them, such as an address that was reserved a moment ago.
+
+    take: is given what was read.
+    """
+
+    def __init__(self, cloud: Cloud, take: Callable[[Any], None]) -> None:
+        self._cloud = cloud
+        self._take = take
+        self._reading = asyncio.Lock()
+        self._read_at = 0.0
+
+    async def read(self, since: float) -> None:
+        """Return once a read has ended that began after `since` (of time.monotonic). Those who wait share one. Raises CloudError."""
+        async with self._reading:
+            if self._read_at <= since:
+                begun = time.monotonic()
+                self._take(await self._cloud.stacks.call(self._cloud.provider.read_facts))
+                self._read_at = begun
 
 
 class ServiceController:

@@ -12,17 +12,16 @@ from moorings_cloud.disks.parameters import NONE
 from moorings_cloud.disks.sizes import GIB, read_page, to_gib
 from moorings_cloud.disks.waiting import KeyedLocks, until
 from moorings_cloud.engine.errors import ResourceNotFound
-from moorings_core.ports.disks import Disk, DiskNotFound, DiskRequest, Disks, DiskSnapshot, Machine, Page, ScannedDisk
+from moorings_core.ports.disks import Disk, DiskNotFound, DiskRefused, DiskRequest, Disks, DiskSnapshot, Machine, Page, ScannedDisk
 
 from .api import Api, import_client
 from .disk_attachments import Attachments
 from .disk_claims import claim_of, with_claim
 from .disk_creation import Creation
-from .disk_handles import resolve
 from .disk_limits import limit_of
 from .disk_operations import Operations
 from .disk_parameters import OWNER_LABEL, is_owned, plan_growth, plan_update
-from .disk_paths import Path, parse
+from .disk_paths import Path, Place, parse
 from .disk_reads import Reads, source_disk, to_disk
 from .disk_snapshots import Snapshots
 from .node_disks import GceNodeDisks
@@ -181,3 +180,26 @@ def create(parameters: Mapping[str, Any]) -> Disks:
     settings = read_settings(parameters)
     import_client()  # now, so that the first call doesn't wait for it
     return GceDisks(Api(settings), str(parameters.get("cluster") or "moorings"), settings.region)
+
+
+def resolve(handle: str, project: str, region: str, reads: Reads) -> Path:
+    """Return the disk of a handle; UNSPECIFIED means the driver's project or region. Raises DiskNotFound, DiskRefused.
+
+    Source: gcp-compute-persistent-disk-csi-driver, RepairUnderspecifiedVolumeKey and GetDeviceName.
+    """
+    text = handle.replace("projects/UNSPECIFIED/", f"projects/{project}/")
+    if "/UNSPECIFIED/" not in text:
+        return parse(text, "disks")
+    if not region:
+        raise DiskRefused(f"{handle} does not include the disk's location: set the driver's parameter region")
+    path = parse(text.replace("/UNSPECIFIED/", f"/{region}/"), "disks")
+    if path.place.kind == "region":
+        return path
+    candidates = [path._replace(place=Place("zone", zone)) for zone in reads.zones(region, include_down=True)]
+    disks = reads.find_many(candidates)
+    matches = [candidate for candidate in candidates if candidate in disks]
+    if not matches:
+        raise DiskNotFound(f"no zone of {region} has a disk {path.name}")
+    if len(matches) > 1:
+        raise DiskRefused(f"{handle} could be {' or '.join(map(str, matches))}: write the zone into the volume handle")
+    return matches[0]

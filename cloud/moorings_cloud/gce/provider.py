@@ -5,6 +5,7 @@ from __future__ import annotations
 import uuid
 from collections.abc import Hashable, Mapping, Sequence
 
+from moorings_cloud.engine.access import covers, source_ranges
 from moorings_cloud.engine.errors import AccessDenied, CloudError, InvalidConfiguration
 from moorings_cloud.engine.intents import Intent
 from moorings_cloud.engine.model import Observed, Resource, ResourceKey
@@ -12,9 +13,8 @@ from moorings_cloud.engine.provider import ClusterView, Instance, Quota, Resourc
 from moorings_core.log import get_logger
 from moorings_core.ports.objects import Object
 
-from .access import too_open
 from .alias_ranges import AliasRanges
-from .annotations import CLASSES, options_of, warnings_of
+from .annotations import CLASSES, is_internal, options_of, warnings_of
 from .api import Api, Request, start_of
 from .facts import Facts, read_facts
 from .frontends import Frontends
@@ -216,3 +216,16 @@ class GceProvider:
             for each in (answer or {}).get("quotas") or ()
             if each["metric"] in COUNTED
         ]
+
+
+def too_open(settings: Settings, service: Object, observed: Sequence[Observed]) -> list[Observed]:
+    """Return what to delete so that no excluded client gets in: firewall rules where that is enough, since the address then stays."""
+    firewalls = [resource for resource in observed if resource.type == "firewall"]
+    frontends = [resource for resource in observed if resource.type == "frontend"]
+    try:
+        ranges = source_ranges(service)
+        internal = is_internal(service)
+    except InvalidConfiguration:
+        return firewalls if settings.firewalls else frontends
+    public = [frontend for frontend in frontends if internal and frontend.spec["scheme"] == "EXTERNAL"]
+    return public + [firewall for firewall in firewalls if ranges and not covers(ranges, firewall.spec["sourceRanges"])]

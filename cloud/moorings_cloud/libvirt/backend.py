@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Mapping
 from importlib.util import find_spec
 from typing import Any
@@ -9,17 +10,41 @@ from typing import Any
 from moorings_cloud import metal
 from moorings_cloud.controller import backend
 from moorings_cloud.controller.component import CloudController
+from moorings_cloud.controller.node_controller import NodeController
 from moorings_cloud.metal.pools import parse_pools
 from moorings_cloud.parameters import LIBVIRT, METAL
 from moorings_core.ports.backend import Component
 from moorings_core.ports.cloud import Machines
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.server import ServerContext
+from moorings_core.supervise import run_all
 
 from .connection import Hypervisors, MissingBinding, hypervisors
-from .controller import LibvirtController
+from .fencing import Fencing
 from .machines import LibvirtMachines
 from .provider import LibvirtProvider
+
+
+class LibvirtController:
+    """What runs beside the API server: addresses for Services, Nodes that know their machines, and fencing. One that fails ends no other.
+
+    machines: opens the provider; its controllers of load balancers and routes don't run. addresses: metal's controller.
+    """
+
+    def __init__(self, machines: CloudController, addresses: Component | None) -> None:
+        self._machines, self._addresses = machines, addresses
+
+    async def run(self) -> None:
+        """Serve until cancelled."""
+        parts = {"machines": self._follow_machines}
+        if self._addresses is not None:
+            parts["addresses"] = self._addresses.run
+        await run_all(dict(parts))
+
+    async def _follow_machines(self) -> None:
+        async with self._machines.opened() as cloud, asyncio.TaskGroup() as tasks:
+            tasks.create_task(NodeController(cloud).run())
+            tasks.create_task(Fencing(cloud).run())
 
 
 def create(context: NodeContext | ServerContext, parameters: Mapping[str, Any]) -> Component | None:

@@ -5,14 +5,18 @@ from __future__ import annotations
 import asyncio
 import socket
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import contextmanager
 
 from moorings_cni.ipam import Ipam
 from moorings_cni.network_policy.local_pods import pod_key
 from moorings_cni.network_policy.model import EGRESS, INGRESS, PROTOCOLS
 from moorings_cni.network_policy.nftables_enforcer import PolicyEnforcer
 from moorings_cni.network_policy.trace_verdict import Endpoint
+from moorings_core.bounded_cache import BoundedCache
+from moorings_core.client.flows.dns_observers import observers
 from moorings_core.client.flows.reader import timestamp
+from moorings_core.dns_answers import DnsAnswer
 from moorings_core.kernel.nflog import LoggedPacket
 from moorings_core.ports.flows import Flow, LeftOut, Peer, Verdict
 from moorings_core.ports.node import NodeContext
@@ -23,7 +27,6 @@ from .directory import Directory
 from .judge import Decision, Judge, Question
 from .kernel_tap import KernelTap, Translations
 from .peer_names import NamedFlow
-from .resolved_names import ResolvedNames
 
 READ_SECONDS = 0.2
 COUNT_SECONDS = 1.0
@@ -42,6 +45,42 @@ PREFIXES: dict[str, tuple[Verdict, str, bool]] = {
 """The verdict, the direction, and whether the other end is this node"""
 PROTOCOL_NAMES = {number: name for name, number in PROTOCOLS.items()} | {socket.IPPROTO_ICMP: "ICMP", socket.IPPROTO_ICMPV6: "ICMPv6"}
 Publish = Callable[[Sequence[Flow | LeftOut]], None]
+MAX_ADDRESSES = 256
+"""For each pod, so that one pod's queries don't displace another's"""
+
+
+class ResolvedNames:
+    """Remembers by which name each pod of this node has learnt an address.
+
+    TTLs are ignored, because clients use an address long after its TTL. A pod may ask in one IP family and connect in the other.
+    """
+
+    def __init__(self, pod_at: Callable[[str], Key | None]) -> None:
+        self._pod_at = pod_at
+        self._names: dict[Key, BoundedCache[str, str]] = {}
+
+    @contextmanager
+    def observing(self) -> Iterator[None]:
+        """Take in the answers of this node's DNS server."""
+        observers.add(self._note)
+        try:
+            yield
+        finally:
+            observers.discard(self._note)
+
+    def name(self, pod: Key, address: str) -> str:
+        """Return the last name that gave a pod an address, or ""."""
+        return self._names[pod].get(address, "") if pod in self._names else ""
+
+    def keep(self, pods: Collection[Key]) -> None:
+        """Forget all other pods."""
+        self._names = {pod: names for pod, names in self._names.items() if pod in pods}
+
+    def _note(self, answer: DnsAnswer) -> None:
+        if pod := self._pod_at(answer.client):
+            if pod not in self._names:
+                self._names[pod] = BoundedCache(MAX_ADDRESSES)
+            self._names[pod].update(dict.fromkeys(answer.addresses, answer.name.lower().removesuffix(".")))
 
 
 class Recorder:

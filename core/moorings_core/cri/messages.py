@@ -10,8 +10,6 @@ from pathlib import Path
 from moorings_core.ports.runtime import CniDirectories, ContainerSpec, Namespaces, Resources, SandboxSpec, Security
 from moorings_core.protos import cri_pb2 as cri
 
-from . import memory_controls
-
 MODES = {"pod": cri.POD, "container": cri.CONTAINER, "node": cri.NODE, "target": cri.TARGET}
 PROTOCOLS = {"TCP": cri.TCP, "UDP": cri.UDP, "SCTP": cri.SCTP}
 PROPAGATIONS = {
@@ -35,6 +33,7 @@ MASKED = (
     "/sys/devices/virtual/powercap",
 )
 READ_ONLY = ("/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys", "/proc/sysrq-trigger")
+CGROUPS = Path("/sys/fs/cgroup")
 
 
 def has_systemd_cgroups(configuration: str) -> bool:
@@ -176,8 +175,8 @@ def container_resources(limits: Resources) -> cri.LinuxContainerResources:
         cpu_shares=limits.cpu_shares,
         memory_limit_in_bytes=limits.memory,
         oom_score_adj=limits.oom_score_adj,
-        unified=memory_controls.unified_settings(),
-        memory_swap_limit_in_bytes=memory_controls.memory_and_swap_limit(limits.memory),
+        unified=unified_settings(),
+        memory_swap_limit_in_bytes=memory_and_swap_limit(limits.memory),
     )
 
 
@@ -235,3 +234,20 @@ def _selinux(given: Security) -> cri.SELinuxOption | None:
 
 def _namespaces(given: Namespaces) -> cri.NamespaceOption:
     return cri.NamespaceOption(network=MODES[given.network], pid=MODES[given.pid], ipc=MODES[given.ipc], target_id=given.target)
+
+
+def unified_settings() -> dict[str, str]:
+    """Return the files of cgroup v2 to set. A runtime fails on a file that the kernel lacks, and the root cgroup has neither.
+
+    What makes a container's memory limit strict: no swap, and on cgroup v2 an OOM kill that ends all of its processes.
+    Source: ConfigureNoSwap in upstream's pkg/kubelet/kuberuntime/kuberuntime_container_linux.go.
+    """
+    if not (CGROUPS / "cgroup.controllers").exists():
+        return {}
+    accounts_swap = any(CGROUPS.glob("*/memory.swap.max"))
+    return {"memory.oom.group": "1"} | ({"memory.swap.max": "0"} if accounts_swap else {})
+
+
+def memory_and_swap_limit(memory: int) -> int:
+    """Return cgroup v1's limit of memory and swap together, in bytes; 0 if the kernel has no such limit."""
+    return memory if (CGROUPS / "memory/memory.memsw.limit_in_bytes").exists() else 0

@@ -5,14 +5,17 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
-from moorings_core.ports.errors import NotFound
+from moorings_core.ports.errors import BadRequest, NotFound
 from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import Runtime, RuntimeFailure
 
-from . import container_log_status
 from .pleg import PodLifecycleEventGenerator
 from .pod_state import PodSettings
+from .runtime_pod_status import ContainerRun, RuntimePodStatus
 from .status_manager import StatusManager
+
+PULLS = {"ErrImagePull": "image can't be pulled", "ImagePullBackOff": "trying and failing to pull image"}
+"""The error for a container that waits for its image; for all other waits it is the reason itself"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +49,7 @@ class ContainerRuns:
     async def find(self, pod: Object, container: str, previous: bool) -> ContainerRunLog:
         """Return a container's latest run, or the one before. Raises BadRequest."""
         observed = await self._observer.observe(pod["metadata"]["uid"])
-        run = container_log_status.run_of(pod, self._statuses.base(pod)["status"], observed, container, previous=previous)
+        run = run_of(pod, self._statuses.base(pod)["status"], observed, container, previous=previous)
         return ContainerRunLog(run.state.id, self._settings.log_directory(pod) / f"{container}/{run.state.attempt}.log")
 
     async def is_running(self, run: ContainerRunLog) -> bool:
@@ -55,3 +58,24 @@ class ContainerRuns:
             return (await self._runtime.inspect(run.container)).state == "running"
         except RuntimeFailure as error:
             return error.code != "NOT_FOUND"  # a runtime that is restarted ends no container
+
+
+def run_of(pod: Object, status: Object, observed: RuntimePodStatus, container: str, *, previous: bool) -> ContainerRun:
+    """Return a container's latest run that has begun, or the one before. status: the pod's. Raises BadRequest.
+
+    A container that waits for its next run has its last one behind it: that is the previous one where there is no other.
+    Source: upstream's pkg/kubelet/kubelet_pods.go, validateContainerLogStatus.
+    """
+    where = f'container "{container}" in pod "{pod["metadata"]["name"]}"'
+    every = [s for kind in ("c", "initC", "ephemeralC") for s in status.get(f"{kind}ontainerStatuses") or ()]
+    waiting = next((s["state"].get("waiting") for s in every if s["name"] == container), None)
+    latest, before = observed.latest(container), observed.previous(container)
+    begun = latest if latest is not None and (latest.running or latest.exited or latest.unknown) else None
+    if previous:
+        if (found := before or (begun if waiting else None)) is None:
+            raise BadRequest(f"previous terminated {where} not found")
+        return found
+    if (found := begun or before) is None:
+        reason = (waiting or {}).get("reason") or "ContainerCreating"
+        raise BadRequest(f"{where} is waiting to start: {PULLS.get(reason, reason)}")
+    return found

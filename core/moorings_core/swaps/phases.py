@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from functools import partial
@@ -13,9 +14,13 @@ from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CONFIG_MAPS, NODES
+from moorings_core.config import cidr_checks
 from moorings_core.config.backend_calls import call_backend
+from moorings_core.config.cluster_file import parse
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
-from moorings_core.limits import MAX_LOSS_OBJECTS
+from moorings_core.config.validation import added_errors
+from moorings_core.config.yaml_reader import parse_document
+from moorings_core.limits import MAX_LOSS_OBJECTS, MAX_SWAP_CHOICE_BYTES
 from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound, first_cause, reason_of
 from moorings_core.ports.simulation import REAL_NODES
@@ -23,14 +28,13 @@ from moorings_core.supervise import in_own_task, until
 
 from . import health, passwords, stored_file
 from .backend_swap import CANCELLED, STEP_FAILED, TIMED_OUT, Phase, Status, SwapFailed, section_of, target_of
-from .choice import Choice
+from .choice import SETTINGS, Choice, Section
 from .directives import annotation
 from .forecast import forecast
 from .node_loop import cancel_tasks
 from .record import SwapRecord, time_in
 from .run import MAX_NOTES, SwapRun
 from .steps import CLEANUP_SECONDS, ServerSteps, Steps
-from .validation import checked_target, new_warnings
 
 log = get_logger(__name__)
 RETRY_SECONDS = 0.2
@@ -224,3 +228,29 @@ async def _outcome(step: Step, run: SwapRun) -> Failure | None:
                 return Failure(STEP_FAILED, reason_of(cause)[:MAX_MESSAGE])
             log.warning("a step of a swap failed, retrying", name=run.name, error=str(cause))
         await asyncio.sleep(RETRY_SECONDS)
+
+
+def checked_target(section: Section, text: str, target: Choice) -> Choice:
+    """Return the target as the cluster file will have it. Blocks. Raises SwapFailed, ConfigError.
+
+    The check that all ports share: the cluster file with the target has no error that it lacks today.
+    """
+    if len(json.dumps(target.to_json())) > MAX_SWAP_CHOICE_BYTES:
+        raise SwapFailed(f"parameters and settings of {section} may have at most {MAX_SWAP_CHOICE_BYTES} bytes")
+    allowed = SETTINGS.get(section.port, ())
+    if unknown := sorted(target.settings.keys() - set(allowed)):
+        raise SwapFailed(f"a swap can't change {section}.{unknown[0]}; its settings are: {', '.join(allowed) or 'none'}")
+    changed = section.write(text, target)
+    if errors := {f"{error.path}: {error.expected}" for error in added_errors(text, changed)}:
+        raise SwapFailed("; ".join(sorted(errors)))
+    return section.read(changed)
+
+
+def new_warnings(section: Section, text: str, target: Choice) -> list[str]:
+    """Return the warnings about address ranges that the target adds. Blocks. Raises ConfigError."""
+    return sorted(_warnings(section.write(text, target)) - _warnings(text))
+
+
+def _warnings(text: str) -> set[str]:
+    config = parse(parse_document(text, "cluster.yaml"))  # the source may no longer be installed
+    return {f"warning: {problem.path}: {problem.text}" for problem in cidr_checks.check(config, nodes=1).warnings}

@@ -7,12 +7,13 @@ from contextlib import suppress
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_MOVES
 from moorings_core.component_helpers.volume_backups import task_owner
-from moorings_core.ports.errors import Conflict, NotFound
+from moorings_core.ports.errors import Conflict, MooringsError, NotFound, reason_of
 from moorings_core.ports.objects import Object
 
 from .backup_tasks import TaskMover
+from .copier import copier
+from .mounting import mount
 from .node import MoverNode
-from .receiving import receive
 from .sending import Sender
 from .watched_move import WatchedMove
 
@@ -73,3 +74,20 @@ async def _unpublish_former(node: MoverNode, claim: Object, pods: set[str]) -> N
                 volume = await node.client.get(PERSISTENT_VOLUMES, published.pv)
                 if (volume["spec"].get("claimRef") or {}).get("uid") == claim["metadata"]["uid"]:
                     await node.csi.teardown(published)
+
+
+async def receive(node: MoverNode, pod: Object, move: WatchedMove) -> None:
+    """Serve the new volume to the source's node until cancelled. Raises what ends that, once it is in the status.
+
+    The mover on the node of the new volume, where that is another one than the old volume's.
+    """
+    own = ("/status/target/pod", pod["metadata"]["name"])
+    try:
+        path = await mount(node, pod, move.side("target")["volume"])
+        order = {"receive": path, "address": node.address, "peer": move.side("source")["node"], "certificates": node.certificates}
+        async with copier(order) as receiver:
+            await move.write("receiver", {"address": node.address, "port": (await receiver.answer())["port"]}, own)
+            await receiver.answer()
+    except (MooringsError, OSError, TimeoutError) as error:
+        await move.write("receiver", {"error": f"{node.name}: {reason_of(error)}"[:1024]}, own)
+        raise

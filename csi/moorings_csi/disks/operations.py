@@ -7,22 +7,39 @@ of its own, the first could take effect after what was asked for later: a disk w
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
 from weakref import WeakValueDictionary
 
 from moorings_core.log import get_logger
+from moorings_core.ports import disks
 from moorings_core.ports.disks import DiskError
 from moorings_core.threads import in_thread
-from moorings_csi.errors import OperationPending
-
-from .errors import translated
+from moorings_csi.errors import (
+    FailedPrecondition,
+    InvalidRequest,
+    NameTaken,
+    NoSuchVolume,
+    OperationPending,
+    PoolFull,
+    StaleToken,
+    StorageError,
+    Unavailable,
+)
 
 log = get_logger(__name__)
 T = TypeVar("T")
 AT_ONCE = 256
 """Threads that wait for a cloud at the same time: the disks of several machines"""
+KINDS: Mapping[type[disks.DiskError], type[StorageError]] = {
+    disks.DiskNotFound: NoSuchVolume,
+    disks.DiskExists: NameTaken,
+    disks.DiskInUse: FailedPrecondition,
+    disks.DiskRefused: InvalidRequest,
+    disks.DiskQuota: PoolFull,
+    disks.ListingExpired: StaleToken,
+}
 
 
 @dataclass(eq=False, slots=True)
@@ -77,3 +94,12 @@ async def storage_call(work: Callable[[], T]) -> T:
         return await in_thread(work)
     except DiskError as error:
         raise translated(error) from error
+
+
+def translated(error: disks.DiskError) -> StorageError:
+    """Return what the caller of the driver sees; an error of no known kind may have had an effect, and is tried again.
+
+    Errors of a cloud's disks, as the CSI specification has them.
+    """
+    kind = next((KINDS[each] for each in type(error).__mro__ if each in KINDS), Unavailable)
+    return kind(str(error))

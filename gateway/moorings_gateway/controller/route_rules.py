@@ -8,14 +8,13 @@ from contextlib import suppress
 from typing import Any, cast
 
 from moorings_core.ports.objects import Object
-from moorings_gateway.model import Actions, Backend, Condition, Rule, closed, is_guarded
+from moorings_gateway.model import RETRY_CODES, Actions, Backend, Condition, Retry, Rule, closed, is_guarded
 from moorings_gateway.patterns import covering
 from moorings_gateway.resources import PREFIX
 
 from .backends import RouteBackends
 from .conditions import Problem
 from .references import referrer
-from .retries import retry_of
 from .values import header_value, milliseconds, regex
 from .view import age
 
@@ -29,6 +28,7 @@ FILTERS = {
 """The field of each type of filter, and its action"""
 FRAMING = ("content-length", "transfer-encoding")
 """A rule that changed these could smuggle one request inside another on a connection that other routes use, too"""
+ATTEMPTS, MAX_ATTEMPTS = 3, 10
 
 
 def rules_of(route: Object, hosts: list[tuple[str, str]], backends: RouteBackends, common: Actions) -> Iterator[Rule]:
@@ -153,3 +153,20 @@ def _checked(given: Object) -> Object:
     for value in (*(each["value"] for each in headers), *given.get("path", {}).values()):
         header_value(value)
     return given
+
+
+def retry_of(rule: Object) -> Retry:
+    """Return the policy of a rule with `retry`. Raises ValueError.
+
+    The data plane times each attempt alone, so a timeout is retried only as often as `backendRequest` fits into `request`.
+    Source: the Gateway API's HTTPRouteRetry (experimental channel)
+    """
+    retry, timeouts = rule["retry"], rule.get("timeouts") or {}
+    if milliseconds(retry.get("backoff", "0s")):
+        raise ValueError("retry.backoff is not supported: retries follow at once, so leave it out")
+    if unknown := set(retry.get("codes", ())).difference(RETRY_CODES):
+        raise ValueError(f"retry.codes: {min(unknown)} can't be retried, only {', '.join(map(str, RETRY_CODES))}")
+    attempts = min(retry.get("attempts", ATTEMPTS), MAX_ATTEMPTS)
+    whole, each = (milliseconds(timeouts.get(name, "0s")) for name in ("request", "backendRequest"))
+    fitting = 0 if not each else min(attempts, whole // each - 1) if whole else attempts
+    return {"attempts": fitting if fitting > 0 else attempts, "codes": sorted(retry.get("codes", ())), "onTimeout": fitting > 0}

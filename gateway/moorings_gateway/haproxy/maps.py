@@ -11,22 +11,21 @@ An ENTRY is one of `native_entries`, which may refer to ranges.map and origins.m
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Hashable, Iterable, Iterator
+from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping
 from functools import partial
 from typing import Any
 
 from moorings_gateway.matching import REGEX, regex_length
 from moorings_gateway.model import Actions, Frontend, Rule, is_guarded
+from moorings_gateway.password_costs import MAX_NAMESPACE_COST, MAX_NODE_COST, cost_of
 from moorings_gateway.patterns import literal_prefix
 from moorings_gateway.routing_table import Host, Location, RoutingTable
 
 from .encoding import digest, frontend_id, lua, word
 from .native_entries import LUA, ORIGINS, RANGES, Entries, Entry, Site, entry_of, needs_usual_path
 from .prefix_expressions import MAX_RULES, Candidate, candidates, values_by_key
-from .shared_lists import SharedLists
 from .slot_kinds import kind_of
 from .slots import Slots
-from .user_lists import UserLists
 
 HOSTS, PATHS, RULES = "hosts.map", "paths.map", "rules.map"
 NAMES = (HOSTS, PATHS, RULES, RANGES, ORIGINS)
@@ -34,6 +33,66 @@ AUTH_MILLISECONDS = 60_000
 """How long an authentication service may take: nginx's default proxy_read_timeout"""
 CHUNK = 8000
 """A command, and a line of a map's file, has to fit a buffer; a longer value is stored in chunks"""
+
+
+class SharedLists:
+    """The lists of ranges and origins, each in the maps once for as long as a location uses it. Pure.
+
+    A list never changes, because its id is a digest. A rule so moves from one complete list to another.
+    """
+
+    def __init__(self) -> None:
+        self.by_id: dict[str, Entries] = {}
+        self._of_location: dict[Location, list[str]] = {}
+        self._users = Counter[str]()
+        self._new: list[str] = []
+        self._released: set[str] = set()
+
+    def use(self, location: Location, lists: Mapping[str, Entries]) -> None:
+        """Replace the lists of a location."""
+        before = self._of_location.pop(location, [])
+        self._users.subtract(before)
+        self._released.update(before)
+        if lists:
+            self._of_location[location] = list(lists)
+            self._users.update(lists.keys())
+            self._new += [name for name in lists if name not in self.by_id]
+            self.by_id.update(lists)
+
+    def take_commands(self) -> tuple[list[str], list[str]]:
+        """Return the commands that precede the changes of rules, and those that follow them."""
+        additions = [f"add map {file} {key} {value}" for name in self._new for (file, key), value in self.by_id[name].items()]
+        deletions = []
+        for name in self._released:
+            if not self._users[name]:
+                del self._users[name]
+                deletions += [f"del map {file} {key}" for file, key in reversed(self.by_id.pop(name))]
+        self._new, self._released = [], set()
+        return additions, deletions
+
+
+class UserLists:
+    """HAProxy's userlists, for passwords that only crypt(3) can check, within a budget for each namespace and for the node. Pure.
+
+    The lists of one process. by_name: the user and hash of each. refused: namespaces with a password file over the budget.
+    """
+
+    def __init__(self) -> None:
+        self.by_name: dict[str, tuple[str, str]] = {}
+        self.refused: set[str] = set()
+        self._costs = Counter[str]()
+
+    def admit(self, namespace: str, users: Mapping[str, str]) -> dict[str, str] | None:
+        """Add the users of a password file, and return the names of their lists by user; None if they exceed the budget."""
+        names = {user: digest(f"{user}:{hashed}") for user, hashed in users.items() if cost_of(hashed)}
+        additions = {name: (user, users[user]) for user, name in names.items() if name not in self.by_name}
+        cost = sum(cost_of(hashed) for _, hashed in additions.values())
+        if self._costs[namespace] + cost > MAX_NAMESPACE_COST or self._costs.total() + cost > MAX_NODE_COST:
+            self.refused.add(namespace)
+            return None
+        self._costs[namespace] += cost
+        self.by_name |= additions
+        return names
 
 
 class Maps:

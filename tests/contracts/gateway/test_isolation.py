@@ -14,7 +14,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from moorings_core import problems
 from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, NODES, SECRETS, SERVICES
 from moorings_core.ports.gateway import INGRESS_SERVICE, LOCAL_CA, NAMESPACE
-from moorings_gateway.haproxy import user_lists
+from moorings_gateway.haproxy import maps
 from moorings_gateway.resources import GATEWAYS, INGRESSES, PREFIX, served_ports
 from moorings_testing.waiting import until
 
@@ -186,7 +186,7 @@ async def test_costly_password_files_close_only_their_own_paths(world, monkeypat
         users = "".join(f"{name}{number}:{hashed}\n" for number in range(count))
         return secret(name, {"auth": users.encode()}), ingress(name, annotations={"auth-type": "basic", "auth-secret": name})
 
-    monkeypatch.setattr(user_lists, "MAX_NAMESPACE_COST", 3 * 2**4)
+    monkeypatch.setattr(maps, "MAX_NAMESPACE_COST", 3 * 2**4)
     files = *protected("huge", 600, HASHES["bcrypt"].replace("$04$", "$12$")), *protected("first", 2), *protected("second", 2)
     await world.apply(*map(foreign, files), *protected("third", 2))
     assert [await world.who(f"http://{name}.test/") for name in ("huge", "first", "second")] == [503, 401, 503]

@@ -11,8 +11,8 @@ from moorings_core.client.resources import CSI_NODES
 from moorings_core.component_helpers.snapshot_classes import support_annotation
 from moorings_core.kernel import filesystems, mounts
 from moorings_core.ports.storage import DEAD_VOLUME
-from moorings_csi.ceph.freeze_controller import Freeze
 from moorings_csi.ceph.freeze_node import NodeFreezer
+from moorings_csi.ceph.group_controller import Freeze
 from moorings_csi.errors import InvalidRequest
 from moorings_testing.waiting import until
 

@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from moorings_core.api.cache.collection import Change, Collection, Stored
-from moorings_core.api.writing.budget_index import BudgetIndex
+from moorings_core.api.writing.eviction import BudgetIndex
 from moorings_core.ports.objects import Key
 from moorings_core.scheme.selectors import from_label_selector
 

@@ -11,8 +11,8 @@ import pytest
 
 from moorings_cloud.controller.component import CloudController
 from moorings_cloud.engine.errors import CloudError, ResourceInUse, ResourceNotFound
+from moorings_cloud.libvirt.backend import LibvirtController
 from moorings_cloud.libvirt.connection import Hypervisors, NoHypervisor, Unreachable
-from moorings_cloud.libvirt.controller import LibvirtController
 from moorings_cloud.libvirt.disk_copies import volume_xml
 from moorings_cloud.libvirt.disk_names import owner_of
 from moorings_cloud.libvirt.domains import OWNER, parse_domain

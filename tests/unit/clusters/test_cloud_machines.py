@@ -9,9 +9,9 @@ import pytest
 
 from moorings_core.config import backends
 from moorings_core.operations.clusters import cloud_logins, deletion
-from moorings_core.operations.clusters.account import review_account
 from moorings_core.operations.clusters.cloud_machines import CloudMachines
 from moorings_core.operations.clusters.cluster_text import ClusterFile
+from moorings_core.operations.clusters.creation import review_account
 from moorings_core.operations.clusters.errors import Refused, StepFailed
 from moorings_core.operations.clusters.ssh import Unreachable
 from moorings_core.ports.errors import MooringsError

@@ -4,7 +4,7 @@ import json
 
 from moorings_cni.flows import peer_names
 from moorings_cni.flows.flow_log import Reader
-from moorings_cni.flows.resolved_names import MAX_ADDRESSES, ResolvedNames
+from moorings_cni.flows.recorder import MAX_ADDRESSES, ResolvedNames
 from moorings_core.client.flows.dns_observers import observers
 from moorings_core.client.flows.selection import Selection
 from moorings_core.dns_answers import DnsAnswer

@@ -10,7 +10,7 @@ from moorings_core.cli.swap import _dns_entry
 from moorings_core.config.cluster_file import ConfigError, load_text
 from moorings_core.swaps.backend_swap import target_of
 from moorings_core.swaps.choice import Section
-from moorings_core.swaps.validation import checked_target
+from moorings_core.swaps.phases import checked_target
 from moorings_proxy.dns.custom_names import CustomNames
 from moorings_proxy.dns.resolver import Resolver
 from moorings_proxy.dns.service_records import Zone

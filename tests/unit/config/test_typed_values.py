@@ -19,7 +19,7 @@ from moorings_core.server.applied_settings import AppliedSettings
 from moorings_core.server.main import configuration
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Choice, Section
-from moorings_core.swaps.validation import checked_target
+from moorings_core.swaps.phases import checked_target
 from moorings_core.values.sizes import parse_bytes
 
 PEER = "cloud:\n  backend: metal\n  parameters:\n    bgp:\n      peers:\n      - {address: 192.0.2.1, asn: 65000, %s }\n"

@@ -5,7 +5,7 @@ import pytest
 from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS
 from moorings_gateway.controller.features import features
 from moorings_gateway.controller.install import install
-from moorings_gateway.controller.retries import retry_of
+from moorings_gateway.controller.route_rules import retry_of
 from moorings_gateway.crds.definitions import definitions
 
 

@@ -8,7 +8,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from moorings_core.kubelet.credential_provider_tokens import PodIdentities
+from moorings_core.kubelet.credential_providers import PodIdentities
 from moorings_core.kubelet.image_manager import ImageManager, ImageNotReady
 from moorings_core.ports.cluster import KubeletConfig, Timing
 from moorings_core.ports.runtime import Credentials, ImageInfo, RuntimeFailure, StoredImage

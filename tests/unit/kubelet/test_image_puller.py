@@ -5,8 +5,8 @@ import itertools
 
 import pytest
 
-from moorings_core.kubelet import image_puller
-from moorings_core.kubelet.image_puller import ImagePuller
+from moorings_core.kubelet import image_manager
+from moorings_core.kubelet.image_manager import ImagePuller
 from moorings_core.ports.cluster import KubeletConfig
 from moorings_core.ports.runtime import Download, RuntimeFailure
 
@@ -37,7 +37,7 @@ class Runtime:
 @pytest.fixture(autouse=True)
 def quick(monkeypatch):
     for name, seconds in {"LOOK_SECONDS": 0.01, "STALL_SECONDS": 0.05, "REPORT_FIRST": 0}.items():
-        monkeypatch.setattr(image_puller, name, seconds)
+        monkeypatch.setattr(image_manager, name, seconds)
 
 
 @pytest.mark.parametrize(("given", "most"), [({}, 5), ({"serialize_image_pulls": True}, 1), ({"max_parallel_image_pulls": 2}, 2)])

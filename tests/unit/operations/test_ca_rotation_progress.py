@@ -12,9 +12,8 @@ from moorings_core.pki.encryption_keys import Keyring
 from moorings_core.pki.jwt_keys import TokenSigner
 from moorings_core.pki.trust_bundle import REACHED
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.server.ca_rotation_follower import CaRotationFollower
+from moorings_core.server.ca_rotation_follower import CaRotationFollower, files_for
 from moorings_core.server.certificates import ServerCertificates, prepare_pki
-from moorings_core.server.keys import files_for
 from moorings_testing import until
 
 

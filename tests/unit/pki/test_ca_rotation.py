@@ -12,8 +12,8 @@ from moorings_core.pki.jwt_keys import InvalidToken, TokenSigner
 from moorings_core.pki.kubeconfig import embedded_certificate
 from moorings_core.pki.renewal import is_issued_by
 from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.server.ca_rotation_follower import files_for
 from moorings_core.server.certificates import prepare_pki
-from moorings_core.server.keys import files_for
 
 NOW = datetime.now(UTC)
 

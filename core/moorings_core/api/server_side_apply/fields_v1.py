@@ -8,8 +8,9 @@ Source: KEP-555; structured-merge-diff's Updater.Update.
 from __future__ import annotations
 
 import functools
-from collections.abc import Iterator, Mapping
-from typing import Any, NamedTuple
+import heapq
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any, NamedTuple, TypeVar
 
 from moorings_core.api.formats.json_body import equal
 from moorings_core.bounded_cache import memoize
@@ -17,7 +18,6 @@ from moorings_core.ports.objects import Object
 from moorings_core.scheme.custom_resources.schema import ANYTHING
 from moorings_core.scheme.schema import Schema
 
-from .chunked_sort import chunked_sorted
 from .field_paths import ITSELF, NOT_MANAGED, Path, children, element_of, field_of, item_of
 
 Tree = Mapping[str, Any]
@@ -33,6 +33,8 @@ _GONE = object()
 _PARENTS = (dict, list)
 _PARENT_TYPES = frozenset(_PARENTS)
 Part = tuple[str, Any, Schema | None]
+T = TypeVar("T", bound=Any)
+AT_ONCE = 5_000
 
 
 class Changes(NamedTuple):
@@ -274,3 +276,12 @@ def _in_order(tree: Tree) -> Tree:
     names = chunked_sorted(tree)
     below = {name: HELD if name == ITSELF or not tree[name] else _in_order(tree[name]) for name in names}
     return HELD if names == [ITSELF] else below
+
+
+def chunked_sorted(values: Iterable[T]) -> list[T]:
+    """Sorting in chunks, so that other threads can run: one call of `sorted` on 100,000 names blocks them for 90 ms."""
+    given = list(values)
+    if len(given) <= AT_ONCE:
+        given.sort()
+        return given
+    return list(heapq.merge(*(sorted(given[start : start + AT_ONCE]) for start in range(0, len(given), AT_ONCE))))

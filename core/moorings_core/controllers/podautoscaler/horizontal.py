@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 from moorings_core.client.resources import HORIZONTAL_POD_AUTOSCALERS
-from moorings_core.controllers import selected_pods, writes
+from moorings_core.controllers import conditions, selected_pods, timestamps, writes
 from moorings_core.controllers.framework import Intent, LiveRead, PendingEvent, RawRead, Result, View, WorkKey
 from moorings_core.ports.client import Update
 from moorings_core.ports.objects import Object
@@ -17,10 +17,10 @@ from moorings_core.values.quantity import parse
 from .metrics import Failure, Proposal, ResourceOf, Workload, documents, failure, proposal
 from .replica_calculator import TOLERANCE, NoMetric, Tolerances
 from .scaling_behavior import Bounds, ScalingHistory, TimestampedValue, apply_behavior
-from .status import ABLE, ACTIVE, LIMITED, ZERO, Status
 
 PERIOD, AT_ONCE = 15.0, 0.0
 ABOVE, BELOW = ("Current number of replicas above Spec.MaxReplicas", "Current number of replicas below Spec.MinReplicas")
+ABLE, ACTIVE, LIMITED, ZERO = "AbleToScale", "ScalingActive", "ScalingLimited", "ScaledToZero"
 
 
 @dataclass(slots=True)
@@ -40,6 +40,48 @@ class Scale:
 
     question: LiveRead
     body: Object
+
+
+class Status:
+    """The status of an autoscaler and its conditions, with upstream's reasons and messages. Pure."""
+
+    def __init__(self, autoscaler: Object, now: datetime) -> None:
+        self._now, self._generation = now, autoscaler["metadata"].get("generation")
+        self._old = autoscaler.get("status") or {}
+        self._conditions = {condition["type"]: condition for condition in self._old.get("conditions") or ()}
+
+    def say(self, kind: str, holds: bool, reason: str, message: str) -> None:
+        """Put a condition in; the time of its last change stays while it holds as it did."""
+        before, word = self._conditions.get(kind, {}), "True" if holds else "False"
+        since = before["lastTransitionTime"] if before.get("status") == word else timestamps.stamp(self._now)
+        condition = {"type": kind, "status": word, "reason": reason, "message": message, "lastTransitionTime": since}
+        self._conditions[kind] = condition
+
+    def is_scaled_to_zero(self) -> bool:
+        """Whether the replicas are gone because the autoscaler took them."""
+        return conditions.is_true({"status": {"conditions": list(self._conditions.values())}}, ZERO)
+
+    def made(self, current: int, desired: int | None, metrics: list[Object], *, scaled: bool = False) -> Object:
+        """Return the status; desired: None where that could not be found out."""
+        status: Object = {
+            "currentReplicas": current,
+            "desiredReplicas": self._old.get("desiredReplicas", 0) if desired is None else desired,
+        }
+        if metrics:
+            status["currentMetrics"] = metrics
+        if self._generation:
+            status["observedGeneration"] = self._generation
+        if scaled or "lastScaleTime" in self._old:
+            status["lastScaleTime"] = timestamps.stamp(self._now) if scaled else self._old["lastScaleTime"]
+        return status | self.words()
+
+    def words(self) -> Object:
+        """Return the conditions alone."""
+        return {"conditions": list(self._conditions.values())}
+
+    def unchanged(self) -> Object:
+        """Return the old status with the new conditions."""
+        return {**self._old, **self.words()}
 
 
 class AutoscalerSync:

@@ -5,12 +5,12 @@ Source: upstream's pkg/kubelet/cm/dra/manager.go; kubelet.go (SyncTerminatingPod
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from pathlib import Path
 
 from moorings_core.backoff import Backoff
 from moorings_core.client.events import EventRecorder
-from moorings_core.component_helpers.pod_claims import used_claims
+from moorings_core.component_helpers.pod_claims import claim_names, extended_claim, used_claims
 from moorings_core.kubelet.containers import container_named, containers_of
 from moorings_core.kubelet.pod_phase import FINAL
 from moorings_core.log import get_logger
@@ -18,9 +18,8 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object
 
-from .checkpoint import ClaimState
+from .checkpoint import ClaimState, Device
 from .claims import Claims
-from .container_devices import cdi_devices, devices_of, resource_statuses
 from .drivers import Drivers
 from .health import DeviceId, HealthCache
 from .plugin import DraPlugin
@@ -114,3 +113,51 @@ class DraManager:
 
 def _is_prepared(pod: Object, held: Mapping[str, ClaimState]) -> bool:
     return bool(held) and all(name in held and held[name].devices is not None for name in used_claims(pod))
+
+
+def devices_of(pod: Object, container: Object, claims: Mapping[str, ClaimState]) -> dict[str, list[Device]]:
+    """Return a container's devices by the names that allocatedResourcesStatus has for its claims. claims: the pod's, by name.
+
+    Source: upstream's pkg/kubelet/cm/dra/manager.go, GetResources and UpdateAllocatedResourcesStatus.
+    """
+    return {
+        shown: [device for device in claims[name].devices or () if _serves(device, request)]
+        for shown, name, request in _uses(pod, container)
+        if name in claims
+    }
+
+
+def cdi_devices(devices: Mapping[str, list[Device]]) -> tuple[str, ...]:
+    """Return the CDI names of a container's devices, each once."""
+    return tuple(dict.fromkeys(name for listed in devices.values() for device in listed for name in device.cdi_ids))
+
+
+def resource_statuses(devices: Mapping[str, list[Device]], health: Callable[[Device], Object]) -> list[Object]:
+    """Return the allocatedResourcesStatus of a container."""
+    return [{"name": name, "resources": _resources(listed, health)} for name, listed in devices.items() if listed]
+
+
+def _uses(pod: Object, container: Object) -> Iterator[tuple[str, str, str]]:
+    """Yield (name in the status, claim, request or "") for what a container asks for."""
+    names, extended, resources = claim_names(pod), extended_claim(pod), container.get("resources") or {}
+    for use in resources.get("claims") or ():
+        request = use.get("request") or ""
+        yield f"claim:{use['name']}" + (f"/{request}" if request else ""), names.get(use["name"]) or "", request
+    for mapping in extended.get("requestMappings") or ():
+        if mapping["containerName"] == container["name"] and (resources.get("requests") or {}).get(mapping["resourceName"], "0") != "0":
+            yield f"claim:{extended['resourceClaimName']}/{mapping['requestName']}", extended["resourceClaimName"], mapping["requestName"]
+
+
+def _serves(device: Device, request: str) -> bool:
+    """A driver may name a subrequest, REQUEST/SUBREQUEST, where a container names the request."""
+    return not request or not device.requests or any(request in (each, each.partition("/")[0]) for each in device.requests)
+
+
+def _resources(devices: list[Device], health: Callable[[Device], Object]) -> list[Object]:
+    """The API takes each resourceID once. Of devices that share one, an unhealthy one is shown."""
+    found: dict[str, Object] = {}
+    for device in devices:
+        identity, reported = next(iter(device.cdi_ids), f"{device.driver}/{device.pool}/{device.name}"), health(device)
+        if identity not in found or reported["health"] == "Unhealthy":
+            found[identity] = {"resourceID": identity, **reported}
+    return list(found.values())

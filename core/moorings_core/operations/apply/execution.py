@@ -7,16 +7,21 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
+from moorings_core.api.config_passwords import write_passwords
+from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.rollout_health import RolloutHealth
+from moorings_core.config import with_storage
+from moorings_core.config.passwords import extract_passwords, insert_passwords
 from moorings_core.operations import swapping
 from moorings_core.operations.admin_client import connected
 from moorings_core.operations.swapping import Say
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.losses import Waiver
-from moorings_core.restarts.settings import is_within
+from moorings_core.restarts.settings import OF_AGENTS, OF_SERVERS, config_of, is_within
+from moorings_core.swaps import stored_file
 from moorings_core.swaps.backend_swap import Phase, Status
-from moorings_core.swaps.choice import Section
+from moorings_core.swaps.choice import PATHS, Section
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.storage.drift import moves_have_begun
 from moorings_core.terminal.plan_review import Review
@@ -25,7 +30,6 @@ from moorings_core.terminal.progress import say
 
 from .change_plan import ApplyMethod, restarts, swapped_section
 from .differences import Differences
-from .file_update import store_file
 from .options import ApplyOptions
 from .plan import propose
 from .processes import Process, find_process
@@ -37,6 +41,7 @@ ON_HOSTS = {
     ApplyMethod.SERVER: "copy this file to every server's --config, and restart the servers",
     ApplyMethod.AGENTS: "restart the agents one after the other; pods keep running",
 }
+OWN = (*OF_SERVERS, *OF_AGENTS)
 
 
 async def apply(site: Site, options: ApplyOptions, review: Review) -> None:
@@ -181,3 +186,26 @@ async def _run_steps(steps: Sequence[Step]) -> None:
         with suppress(OSError):  # after SIGHUP the terminal is gone
             for state in dict.fromkeys(states.values()):
                 say(f"{state}: {', '.join(title for title in states if states[title] == state)}")
+
+
+async def store_file(client: Client, text: str) -> None:
+    """Store a file, but leave every port as the cluster has it at that moment. Raises ApiError."""
+    shown, passwords = extract_passwords(text)
+    own = {key: password for key, password in passwords.items() if is_within(key, OWN)}
+
+    def edit(stored: str) -> str:
+        # The file keeps passwords only while there are agents that read them nowhere else.
+        return _with_ports_of(stored, insert_passwords(shown, own) if extract_passwords(stored)[1] else shown)
+
+    if own:
+        await write_passwords(client, own)
+    await stored_file.edit_file(client, edit)
+    await stored_file.remove_passwords(client, [key for key in await read_passwords(client) if is_within(key, OWN) and key not in own])
+
+
+def _with_ports_of(stored: str, text: str) -> str:
+    for section in (Section(port) for port in PATHS if port != "storage"):
+        if section.read(text) != section.read(stored):
+            text = section.write(text, section.read(stored))
+    classes = config_of(stored).storage
+    return text if config_of(text).storage == classes else with_storage(text, classes)

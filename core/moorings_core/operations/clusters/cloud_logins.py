@@ -4,18 +4,17 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from functools import partial
 from pathlib import Path
 
 from moorings_core import atomic_files
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.machines import SshConfig
-from moorings_core.ports.provisioning import DEFAULT_USER, AuthorizesKeys, Machine, Provisioner
+from moorings_core.ports.provisioning import DEFAULT_USER, AuthorizesKeys, HostKeysUnavailable, Machine, PacesHostKeys, Provisioner
 from moorings_core.terminal.progress import say
 from moorings_core.threads import in_thread
 
-from .host_keys import HostKeys
 from .local_files import LocalFiles, public_key
 from .ssh import Connection, KeyRefused, ScriptFailed, SshClient, Unreachable, path_option
 
@@ -26,10 +25,37 @@ AWAIT_CLOUD_INIT = "if command -v cloud-init; then cloud-init status --wait || t
 """It may still be creating users and changing apt's sources when sshd first answers"""
 KEY_ADVICE = "Copy the key from the machine that created the cluster, or name your copy in machines.ssh.identityFile"
 FIREWALL_ADVICE = "Check that machines.allowFrom has your address, and the machine's console"
+NOT_PUBLISHED = (
+    "the cloud has not published its SSH host keys. Check the machine's console. "
+    "If it has booted and has never been part of the cluster, delete it in the cloud and repeat this command"
+)
 
 
 class NoHostKeys(Unreachable):
     """A machine's identity can't be verified, so no login was tried."""
+
+
+class HostKeys:
+    """Reads a machine's SSH host keys from its cloud, no more often than that allows."""
+
+    def __init__(self) -> None:
+        self._keys: Sequence[str] = ()
+        self._next_read = time.monotonic()
+        self.problem = NOT_PUBLISHED
+        """Why `read` has returned none"""
+
+    async def read(self, provisioner: Provisioner, machine: Machine) -> Sequence[str]:
+        """Return the latest keys that were seen. Raises MooringsError."""
+        if time.monotonic() < self._next_read:
+            return self._keys
+        try:
+            self._keys = await in_thread(partial(provisioner.host_keys, machine)) or self._keys
+            self.problem = NOT_PUBLISHED
+        except HostKeysUnavailable as error:
+            self.problem = f"its SSH host keys can't be read from the cloud ({error}): repeat this command later"
+        if isinstance(provisioner, PacesHostKeys):
+            self._next_read = time.monotonic() + provisioner.host_key_seconds
+        return self._keys
 
 
 class CloudLogins:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections import Counter
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -10,18 +12,24 @@ import yaml
 
 from moorings_core.operations.apply.differences import find_differences
 from moorings_core.operations.apply.site import Site
+from moorings_core.ports.findings import Finding, Verdict
+from moorings_core.ports.provisioning import AsksAccount, EnablesApis
+from moorings_core.terminal.finding_output import PROGRESS, Layout
+from moorings_core.terminal.output import printable
 from moorings_core.terminal.plan_review import Review
 from moorings_core.terminal.plans import Plan
 from moorings_core.terminal.progress import say
 from moorings_core.threads import in_thread
 
-from .account import review_account
 from .backup_warnings import await_first_backup, warn_if_unprotected, warn_of_predecessors
+from .cloud_machines import CloudMachines
 from .cluster_text import ClusterFile
-from .errors import Refused
+from .errors import Refused, StepFailed, listing
 from .growth import Growth
 from .session import Options, open_session
 from .verification import verify
+
+LAYOUT = Layout(PROGRESS.columns, words={Verdict.SKIPPED: "not checked"})
 
 
 async def create(file: ClusterFile, options: Options, review: Review, kubeconfig_copy: Path | None = None, uid: str = "") -> Path | None:
@@ -64,3 +72,34 @@ def _require_replaceable(kubeconfig: Path, cluster: str) -> None:
             if [entry["name"] for entry in yaml.safe_load(content)["clusters"]] == [cluster]:
                 return
         raise Refused(f"{kubeconfig} holds something other than this cluster's kubeconfig, and would be replaced: choose another file")
+
+
+def review_account(cloud: CloudMachines, review: Review, *, has_bucket: bool) -> None:
+    """Report what will be billed, and the account's answers. Blocks. Raises StepFailed with all failures, MooringsError.
+
+    Asks a cloud's account about the machines that `cluster create` is about to add, before anything is billed.
+    """
+    provisioner = cloud.provisioner
+    if not isinstance(provisioner, AsksAccount):
+        return
+    new = [launch.pool for launch in cloud.plan().launches if not launch.existing]
+    if not new:
+        return
+    review.report(_bill(provisioner.billed(new), has_bucket=has_bucket))
+    _require_no_failure(review, "the account", provisioner.ask_account(new))
+    if not review.dry_run and isinstance(provisioner, EnablesApis) and provisioner.enable_apis():
+        _require_no_failure(review, "the account, with its APIs enabled", provisioner.ask_account(new))
+
+
+def _bill(resources: Sequence[str], *, has_bucket: bool) -> str:
+    lines = [f"{count} x {resource}" for resource, count in Counter(resources).items()]
+    if has_bucket:
+        lines.append("by use: the bucket for backups of the store")
+    lines.append("by use: traffic, load balancers, volumes and snapshots, including those of the check")
+    return listing("what will be billed", lines)
+
+
+def _require_no_failure(review: Review, heading: str, answers: Sequence[Finding]) -> None:
+    review.report(listing(heading, map(printable, LAYOUT.lines(answers))))
+    if failures := [f"{answer.area}: {answer.text}" for answer in answers if answer.is_error]:
+        raise StepFailed(listing("these checks failed, so nothing was created", failures))

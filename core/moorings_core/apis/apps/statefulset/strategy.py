@@ -5,10 +5,10 @@ Source: upstream's pkg/registry/apps.
 
 from __future__ import annotations
 
-from moorings_core.apis.apps.statefulset.defaults import set_defaults
 from moorings_core.apis.apps.statefulset.validation import validate, validate_update
 from moorings_core.apis.common_columns import container_columns, pod_spec_of, ready_replicas
 from moorings_core.apis.core.persistentvolumeclaim.strategy import claim_spec
+from moorings_core.apis.core.pod.defaults import template
 from moorings_core.apis.core.pod.warnings.pod import of_template
 from moorings_core.apis.core.replica_counts import Counts, validate_counts
 from moorings_core.apis.core.workload import is_changed
@@ -19,6 +19,30 @@ from moorings_core.scheme.printer_column import AGE, NAME, Column
 from moorings_core.values import names
 
 HISTORY = "spec.revisionHistoryLimit: a negative value retains all historical revisions; a value >= 0 is recommended"
+
+
+def set_defaults(obj: Object) -> None:
+    spec = obj.setdefault("spec", {})
+    spec.setdefault("replicas", 1)
+    spec.setdefault("revisionHistoryLimit", 10)
+    spec.setdefault("podManagementPolicy", "OrderedReady")
+    spec.setdefault("serviceName", "")
+    update = spec.setdefault("updateStrategy", {})
+    if not update.get("type"):
+        update["type"] = "RollingUpdate"
+        update.setdefault("rollingUpdate", {})
+    if update["type"] == "RollingUpdate" and (rolling := update.get("rollingUpdate")) is not None:
+        rolling.setdefault("partition", 0)
+        rolling.setdefault("maxUnavailable", 1)
+    policy = spec.setdefault("persistentVolumeClaimRetentionPolicy", {})
+    policy.setdefault("whenDeleted", "Retain")
+    policy.setdefault("whenScaled", "Retain")
+    for claim in spec.get("volumeClaimTemplates") or ():
+        claim.setdefault("spec", {}).setdefault("volumeMode", "Filesystem")
+        claim.setdefault("status", {}).setdefault("phase", "Pending")
+        claim.setdefault("apiVersion", "v1")
+        claim.setdefault("kind", "PersistentVolumeClaim")
+    template(spec.setdefault("template", {}))
 
 
 def warnings_on_write(new: Object, old: Object | None) -> list[str]:

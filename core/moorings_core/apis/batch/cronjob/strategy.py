@@ -5,10 +5,11 @@ Source: the strategies of these kinds in upstream's pkg/registry, and pkg/api/jo
 
 from __future__ import annotations
 
-from moorings_core.apis.batch.cronjob.defaults import set_defaults
 from moorings_core.apis.batch.cronjob.validation import validate
+from moorings_core.apis.batch.job.defaults import set_failure_policy_defaults
 from moorings_core.apis.batch.job.strategy import warnings_about_job_spec
 from moorings_core.apis.common_columns import container_columns, pod_spec_of
+from moorings_core.apis.core.pod.defaults import template
 from moorings_core.apis.core.workload import is_changed, warnings_about_name
 from moorings_core.apis.strategy import Strategy
 from moorings_core.ports.objects import Object
@@ -18,6 +19,20 @@ ZONE = (
     "cannot use TZ or CRON_TZ in spec.spec.schedule, use timeZone instead, "
     "see https://kubernetes.io/docs/concepts/workloads/controllers/cron-jobs/ for more details"
 )
+
+
+def set_defaults(obj: Object) -> None:
+    spec = obj.setdefault("spec", {})
+    spec.setdefault("concurrencyPolicy", "Allow")
+    spec.setdefault("suspend", False)
+    spec.setdefault("successfulJobsHistoryLimit", 3)
+    spec.setdefault("failedJobsHistoryLimit", 1)
+    job = spec.setdefault("jobTemplate", {})
+    job.setdefault("metadata", {})
+    body = job.setdefault("spec", {})
+    body.pop("scheduling", None)
+    set_failure_policy_defaults(body)
+    template(body.setdefault("template", {}))
 
 
 def warnings_on_write(new: Object, old: Object | None) -> list[str]:

@@ -9,7 +9,6 @@ import datetime
 import time
 
 from moorings_core.apis.common_columns import access_modes_column, phase_or_terminating
-from moorings_core.apis.core.persistentvolume.defaults import set_defaults
 from moorings_core.apis.core.persistentvolume.validation import validate, validate_update
 from moorings_core.apis.strategy import Strategy
 from moorings_core.component_helpers.storage_class import class_of
@@ -27,6 +26,15 @@ _CLASS_WORDS = 'deprecated since v1.8; use "storageClassName" attribute instead'
 _ANNOTATIONS = ((CLASS, _CLASS_WORDS), (OPTIONS, 'deprecated since v1.31; use "mountOptions" attribute instead'))
 _ENDED = ("cephfs", "photonPersistentDisk", "scaleIO", "storageos", "glusterfs", "rbd")
 """The volume types without support that upstream warns about here"""
+
+
+def set_defaults(obj: Object) -> None:
+    spec = obj.setdefault("spec", {})
+    spec.setdefault("volumeMode", "Filesystem")
+    spec.setdefault("persistentVolumeReclaimPolicy", "Retain")
+    if isinstance(spec.get("hostPath"), dict):
+        spec["hostPath"].setdefault("type", "")
+    obj.setdefault("status", {}).setdefault("phase", "Pending")
 
 
 def warnings_on_write(new: Object, old: Object | None) -> list[str]:

@@ -9,7 +9,6 @@ import datetime
 
 from moorings_core.apis.common_columns import access_modes_column, phase_or_terminating
 from moorings_core.apis.core.persistentvolumeclaim import data_source
-from moorings_core.apis.core.persistentvolumeclaim.defaults import set_defaults
 from moorings_core.apis.core.persistentvolumeclaim.validation import validate, validate_status_update, validate_update
 from moorings_core.apis.strategy import Strategy
 from moorings_core.component_helpers.storage_class import class_of
@@ -21,6 +20,13 @@ from moorings_core.scheme.warnings.common import fraction
 SPEC, ANNOTATIONS = Path("spec"), Path("metadata.annotations")
 CLASS, OPTIONS = "volume.beta.kubernetes.io/storage-class", "volume.beta.kubernetes.io/mount-options"
 _CLASS_WORDS = 'deprecated since v1.8; use "storageClassName" attribute instead'
+
+
+def set_defaults(obj: Object) -> None:
+    spec = obj.setdefault("spec", {})
+    spec.setdefault("volumeMode", "Filesystem")
+    spec.setdefault("resources", {})
+    obj.setdefault("status", {}).setdefault("phase", "Pending")
 
 
 def warnings_on_write(new: Object, old: Object | None) -> list[str]:

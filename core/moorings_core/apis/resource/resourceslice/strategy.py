@@ -5,11 +5,20 @@ Source: upstream's pkg/registry/resource.
 
 from __future__ import annotations
 
-from moorings_core.apis.resource.resourceslice.defaults import set_defaults
+import time
+
 from moorings_core.apis.resource.resourceslice.validation import validate_slice
 from moorings_core.apis.strategy import Strategy
 from moorings_core.ports.objects import Object
 from moorings_core.scheme.printer_column import AGE, NAME, field_column
+
+
+def set_defaults(obj: Object) -> None:
+    """Defaults of ResourceSlices. Source: upstream's pkg/apis/resource/v1/defaults.go."""
+    now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+    for device in (obj.get("spec") or {}).get("devices") or ():
+        for taint in device.get("taints") or ():
+            taint.setdefault("timeAdded", now)
 
 
 def warnings_on_write(new: Object, old: Object | None) -> list[str]:

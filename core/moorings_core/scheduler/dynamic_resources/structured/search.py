@@ -5,13 +5,13 @@ Source: k8s.io/dynamic-resource-allocation/structured, Allocate and allocateOne.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from moorings_core.ports.objects import Object
 
 from .assignment import Assignment, Pick
 from .capacity import consumption, nanos
-from .counting import too_few_devices
 from .devices import Device
 from .errors import AllocationError
 from .pools import PoolView
@@ -25,6 +25,7 @@ PICK_STEPS = 8
 PICKS_BEFORE_COUNTING = 64
 """Most searches end sooner, and evaluate selectors on few devices; counting evaluates them on all"""
 Candidate = tuple[PoolView, Device]
+DEVICE_STEPS = 5
 
 
 class _TooFew(Exception):
@@ -126,3 +127,41 @@ def _large_enough(alternative: Alternative, capacity: dict[str, Object]) -> bool
     """Whether a device would have the requested capacity if it were unused."""
     consumed = consumption(alternative.capacity, capacity)
     return consumed is not None and all(nanos(amount) <= nanos(capacity[name]["value"]) for name, amount in consumed.items())
+
+
+def too_few_devices(requests: Sequence[Request], views: Sequence[PoolView], usage: Usage, steps: Steps) -> bool:
+    """Whether the requests can't be satisfied for certain; False proves nothing. Raises SearchTooLong.
+
+    Counting arguments: they show at once that too few devices are left, where a search would try every combination of them first.
+    """
+    try:
+        usable = {each: _usable(each, views, usage, steps) for request in requests for each in request}
+    except AllocationError:
+        return False  # it counts only if the search gets as far as that device
+    possible = [[each for each in request if _most(each, usable[each]) >= _least(each)] for request in requests]
+    if not all(possible):
+        return True
+    exclusive = [request for request in possible if not any(each.admin or any(d.shareable for d in usable[each]) for each in request)]
+    devices = {device for request in exclusive for each in request for device in usable[each]}
+    return sum(min(map(_least, request)) for request in exclusive) > len(devices)
+
+
+def _least(alternative: Alternative) -> int:
+    return 1 if alternative.wants_all else alternative.count
+
+
+def _usable(alternative: Alternative, views: Sequence[PoolView], usage: Usage, steps: Steps) -> list[Device]:
+    """Return the devices that an alternative could have if it were alone."""
+    empty = Assignment(usage)
+    steps.spend(DEVICE_STEPS * sum(len(view.devices) for view in views))
+    free = ((view, device) for view in views for device in view.devices if empty.is_free(alternative, device))
+    return [device for view, device in free if alternative.selects(device, steps) and empty.offer(alternative, view, device)]
+
+
+def _most(alternative: Alternative, devices: Sequence[Device]) -> int:
+    """Return an upper bound of how many of the devices keep the constraints together."""
+    most = len(devices)
+    for constraint in alternative.constraints:
+        values = Counter(value for device in devices if (value := device.attribute(constraint.attribute)) is not None)
+        most = min(most, len(values) if constraint.distinct else max(values.values(), default=0))
+    return most

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from moorings_core.addresses import family_of
 from moorings_core.apis.core.pod.validation import pod_annotations
-from moorings_core.apis.core.pod.validation.container_state_transitions import check_transitions
+from moorings_core.component_helpers.restart_policy import restarts_all, should_restart
 from moorings_core.ports.objects import Object
 from moorings_core.scheme.field_errors import FieldError, Path, duplicate, forbidden, invalid, not_supported, required, too_long
 from moorings_core.scheme.validation import legacy_ips
@@ -26,6 +26,7 @@ NO_REQUEST = (
     "must match the extended resource name of an entry in spec.initContainers.resources.requests or spec.containers.resources.requests"
 )
 LISTS = ("containerStatuses", "initContainerStatuses", "ephemeralContainerStatuses")
+TAKEN_BACK = "may not be transitioned to non-terminated state"
 
 
 def validate_status_update(new: Object, old: Object) -> list[FieldError]:
@@ -197,3 +198,38 @@ def _health(given: Sequence[Object], path: Path) -> list[FieldError]:
             found.append(duplicate(where / "resourceID", identity))
         seen.add(identity)
     return found
+
+
+def check_transitions(status: Object, before: Object, spec: Object, path: Path) -> list[FieldError]:
+    """Return errors for terminated containers that a status changes to another state, though they may not restart; spec is the old one.
+
+    Source: upstream's ValidateContainerStateTransition and its like for init and ephemeral containers.
+    """
+    found: list[FieldError] = []
+    if not restarts_all(spec):
+        for field, of in (("containerStatuses", "containers"), ("initContainerStatuses", "initContainers")):
+            by_name = {container.get("name"): container for container in reversed(spec.get(of) or ())}
+            found += _taken_back(status.get(field) or (), before.get(field) or (), path / field, by_name, spec)
+    field = "ephemeralContainerStatuses"
+    return found + _taken_back(status.get(field) or (), before.get(field) or (), path / field, {}, spec)
+
+
+def _taken_back(
+    given: Sequence[Object], before: Sequence[Object], path: Path, by_name: Mapping[str, Object], spec: Object
+) -> list[FieldError]:
+    running = {status.get("name") for status in given if _ended(status) is None}
+    found: list[FieldError] = []
+    for i, status in enumerate(before):
+        ended, name = _ended(status), status.get("name") or ""
+        if ended is None or name not in running:
+            continue
+        container = by_name.get(name)
+        policy = spec.get("restartPolicy") or "Always"
+        if container is None or not should_restart(container, policy, ended.get("exitCode") or 0):
+            found.append(forbidden(path.at(i) / "state", TAKEN_BACK))
+    return found
+
+
+def _ended(status: Object) -> Object | None:
+    state: Object | None = (status.get("state") or {}).get("terminated")
+    return state
