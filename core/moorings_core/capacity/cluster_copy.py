@@ -38,7 +38,7 @@ class Fate:
 
 
 class ShortGang(NamedTuple):
-    """The gangs of a copied cluster that have fewer pods on nodes than their minCount: these are decided as a whole. Pure.
+    """A gang that has fewer pods on nodes than its minCount, and is therefore decided as a whole.
 
     missing: how many of the pending pods have to fit together. problem: why it can't be tried.
     """

@@ -237,9 +237,9 @@ def _namespaces(given: Namespaces) -> cri.NamespaceOption:
 
 
 def unified_settings() -> dict[str, str]:
-    """Return the files of cgroup v2 to set. A runtime fails on a file that the kernel lacks, and the root cgroup has neither.
+    """Return the files of cgroup v2 that make a memory limit strict: no swap, and an OOM kill that ends all of a container's processes.
 
-    What makes a container's memory limit strict: no swap, and on cgroup v2 an OOM kill that ends all of its processes.
+    A runtime fails on a file that the kernel lacks, and the root cgroup has neither.
     Source: ConfigureNoSwap in upstream's pkg/kubelet/kuberuntime/kuberuntime_container_linux.go.
     """
     if not (CGROUPS / "cgroup.controllers").exists():

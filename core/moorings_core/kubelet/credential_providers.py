@@ -65,9 +65,8 @@ NODE = Identity({}, None)
 
 
 class PodIdentities:
-    """Service account tokens for image credential provider plugins (`tokenAttributes`): a pod pulls with its own identity.
+    """Asks the API for the accounts and tokens of this node's pods, so that a pod pulls with its own identity (`tokenAttributes`).
 
-    Asks the API for the accounts and tokens of this node's pods.
     Source: KEP-4412; upstream's pkg/credentialprovider/plugin/plugin.go.
     """
 

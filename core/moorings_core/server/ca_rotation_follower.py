@@ -86,9 +86,9 @@ async def _run(work: Run) -> None:
 
 
 def files_for(rotation: Rotation, pki: Path, now: datetime) -> dict[str, bytes]:
-    """Return the files to replace, from whatever phase a server is in: it may have been off. Blocks. Raises OSError, ValueError.
+    """Return the files to replace in the directory pki, from whatever phase a server is in: it may have been off.
 
-    The files of a server's directory pki in a phase of a CA rotation.
+    Blocks. Raises OSError, ValueError.
     """
     signing, serving = rotation.signing, rotation.serving
     files = {

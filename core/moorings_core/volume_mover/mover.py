@@ -79,7 +79,7 @@ async def _unpublish_former(node: MoverNode, claim: Object, pods: set[str]) -> N
 async def receive(node: MoverNode, pod: Object, move: WatchedMove) -> None:
     """Serve the new volume to the source's node until cancelled. Raises what ends that, once it is in the status.
 
-    The mover on the node of the new volume, where that is another one than the old volume's.
+    This runs on the new volume's node, if that is not the old volume's.
     """
     own = ("/status/target/pod", pod["metadata"]["name"])
     try:

@@ -97,9 +97,6 @@ async def storage_call(work: Callable[[], T]) -> T:
 
 
 def translated(error: disks.DiskError) -> StorageError:
-    """Return what the caller of the driver sees; an error of no known kind may have had an effect, and is tried again.
-
-    Errors of a cloud's disks, as the CSI specification has them.
-    """
+    """Return a cloud's error as the CSI specification has it; one of no known kind may have had an effect, and is tried again."""
     kind = next((KINDS[each] for each in type(error).__mro__ if each in KINDS), Unavailable)
     return kind(str(error))

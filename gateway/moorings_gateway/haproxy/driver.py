@@ -179,9 +179,9 @@ class Haproxy:
 
 
 def taken_ports(addresses: Sequence[str], ports: Iterable[int]) -> frozenset[int]:
-    """Return the TCP ports that HAProxy could not bind on one of the addresses.
+    """Return the TCP ports that another program holds on one of the addresses.
 
-    Finds node ports that another program holds. An HAProxy that can't bind one pauses all listeners of its predecessor, and then fails.
+    An HAProxy that can't bind one pauses all listeners of its predecessor, and then fails.
     Source: HAProxy 2.6's management.txt, section 4; socket(7), SO_REUSEPORT.
     """
     return frozenset(port for port in ports if not all(_can_bind(address, port) for address in addresses))

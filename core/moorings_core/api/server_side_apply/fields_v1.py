@@ -279,7 +279,10 @@ def _in_order(tree: Tree) -> Tree:
 
 
 def chunked_sorted(values: Iterable[T]) -> list[T]:
-    """Sorting in chunks, so that other threads can run: one call of `sorted` on 100,000 names blocks them for 90 ms."""
+    """Return values sorted: long lists in chunks, which are merged step by step.
+
+    This lets other threads run: one call of `sorted` on 100,000 names blocks them for 90 ms.
+    """
     given = list(values)
     if len(given) <= AT_ONCE:
         given.sort()

@@ -75,9 +75,9 @@ def _require_replaceable(kubeconfig: Path, cluster: str) -> None:
 
 
 def review_account(cloud: CloudMachines, review: Review, *, has_bucket: bool) -> None:
-    """Report what will be billed, and the account's answers. Blocks. Raises StepFailed with all failures, MooringsError.
+    """Ask the cloud's account about the new machines before anything is billed, and report its answers and what will be billed.
 
-    Asks a cloud's account about the machines that `cluster create` is about to add, before anything is billed.
+    Blocks. Raises StepFailed with all failures, MooringsError.
     """
     provisioner = cloud.provisioner
     if not isinstance(provisioner, AsksAccount):

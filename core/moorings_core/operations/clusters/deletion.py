@@ -70,9 +70,9 @@ def _classes_at_risk(session: Session) -> list[str]:
 async def objects_step(
     kubeconfig: Path, uid: str, *, deletes_data: bool, deletes_machines: bool, classes_at_risk: Sequence[str]
 ) -> PlanStep:
-    """Return the step for the objects of the cluster with a UID. classes_at_risk: stand for the local volumes if the API is silent.
+    """Return the step that says what is lost with the cluster of a UID. Its API names the objects if it answers.
 
-    What goes with a whole cluster. Its API names the objects if it answers.
+    classes_at_risk: stand for the local volumes if the API is silent.
     """
     notes = ["the data of all volumes is deleted"]
     if not deletes_data:

@@ -71,9 +71,9 @@ class NoAddress(Exception):
 
 
 def choose_addresses(config: ClusterConfig, host: Host, hosts: Sequence[Host]) -> tuple[str, ...]:
-    """Return a host's address of each family that the cluster uses, IPv4 first. Raises NoAddress.
+    """Return the addresses by which other hosts reach a host: one of each family that the cluster uses, IPv4 first. Pure.
 
-    Chooses the addresses by which hosts reach each other. Where a host has several networks it does not guess. Pure.
+    It does not guess where a host has several networks. Raises NoAddress.
     """
     own = {str(interface.ip) for interfaces in host.facts.addresses.values() for interface in interfaces}
     if foreign := [address for address in host.target.node_ip if address not in own]:

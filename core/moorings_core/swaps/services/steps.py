@@ -97,9 +97,9 @@ async def _probe_from_pod(run: SwapRun, address: str, node: str) -> None:
 
 
 async def create_probe(run: SwapRun) -> list[str]:
-    """Create the Service, and return its ClusterIPs of the families that have endpoints.
+    """Create the swap's probe Service, and return its ClusterIPs of the families that have endpoints.
 
-    The probe Service of a swap. The old proxy ignores it (ports/proxy: SKIPPED_BY), so a connection to it has passed the new one.
+    The old proxy ignores it (ports/proxy: SKIPPED_BY), so a connection to it has passed the new one.
     """
     name = _name(run)
     spec = {"ipFamilyPolicy": "PreferDualStack", "ports": [{"port": PORT}]}
@@ -121,7 +121,7 @@ async def create_probe(run: SwapRun) -> list[str]:
 
 
 async def delete_probe(run: SwapRun) -> None:
-    """Delete the Service and its slices, whose names contain the swap's UID."""
+    """Delete the probe Service and its slices, whose names contain the swap's UID."""
     name = _name(run)
     for resource, suffix in ((SERVICES, ""), (ENDPOINT_SLICES, "-ipv4"), (ENDPOINT_SLICES, "-ipv6")):
         with suppress(NotFound):

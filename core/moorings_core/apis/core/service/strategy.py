@@ -13,7 +13,7 @@ from moorings_core.values import names
 
 
 def set_defaults(obj: Object) -> None:
-    """Defaults of Services. Those of IP families depend on the cluster: see `allocated_fields`."""
+    """Set a Service's defaults. Those of IP families depend on the cluster: see `allocated_fields`."""
     spec = obj.setdefault("spec", {})
     spec.setdefault("sessionAffinity", "None")
     spec.setdefault("type", "ClusterIP")

@@ -14,7 +14,7 @@ from moorings_core.scheme.printer_column import AGE, NAME, field_column
 
 
 def set_defaults(obj: Object) -> None:
-    """Defaults of ResourceSlices. Source: upstream's pkg/apis/resource/v1/defaults.go."""
+    """Set a ResourceSlice's defaults. Source: upstream's pkg/apis/resource/v1/defaults.go."""
     now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
     for device in (obj.get("spec") or {}).get("devices") or ():
         for taint in device.get("taints") or ():

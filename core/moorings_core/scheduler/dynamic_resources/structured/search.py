@@ -132,7 +132,7 @@ def _large_enough(alternative: Alternative, capacity: dict[str, Object]) -> bool
 def too_few_devices(requests: Sequence[Request], views: Sequence[PoolView], usage: Usage, steps: Steps) -> bool:
     """Whether the requests can't be satisfied for certain; False proves nothing. Raises SearchTooLong.
 
-    Counting arguments: they show at once that too few devices are left, where a search would try every combination of them first.
+    Counting shows at once that too few devices are left, where a search would try every combination of them first.
     """
     try:
         usable = {each: _usable(each, views, usage, steps) for request in requests for each in request}

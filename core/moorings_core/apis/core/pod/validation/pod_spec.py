@@ -1,7 +1,4 @@
-"""Validation of a PodSpec. Source: upstream's ValidatePodSpec and what it calls, in its order.
-
-Validation of pods that share namespaces with their node. Source: upstream's validatePodHostNetworkDeps, validateHostUsers.
-"""
+"""Validation of a PodSpec. Source: upstream's ValidatePodSpec and what it calls, in its order."""
 
 from __future__ import annotations
 
@@ -181,7 +178,7 @@ def dns(spec: Object, path: Path) -> list[FieldError]:
 
 
 def host_ports(spec: Object, path: Path) -> list[FieldError]:
-    """Return which ports of a pod on its node's network are not the node's."""
+    """Return which ports of a pod on its node's network are not the node's. Source: upstream's validatePodHostNetworkDeps."""
     if not spec.get("hostNetwork"):
         return []
     return [
@@ -197,7 +194,7 @@ def host_ports(spec: Object, path: Path) -> list[FieldError]:
 
 
 def host_users(spec: Object, containers: Sequence[tuple[Object, Path]], path: Path) -> list[FieldError]:
-    """Return which namespaces of its node a pod may not have that has users of its own."""
+    """Return which namespaces of its node a pod may not have that has users of its own. Source: upstream's validateHostUsers."""
     if spec.get("hostUsers") is not False:
         return []
     text = "when `hostUsers` is false"
