@@ -18,7 +18,6 @@ from pathlib import Path
 from typing import Any
 
 from moorings_core.kernel import parent_death_signal
-from moorings_core.log import get_logger
 from moorings_core.polling import Attempts
 from moorings_core.ports.node import NodeContext
 
@@ -26,7 +25,6 @@ from .errors import StorageError
 from .registration import registered
 from .server import STOP_GRACE
 
-log = get_logger(__name__)
 SOCKET_SECONDS, POLL_SECONDS = 30.0, 0.05
 
 

@@ -46,9 +46,7 @@ POINTS = (
     "unstage.unmounted",
 )
 LUKS_POINTS = ("luks.marked", "luks.formatted", "luks.opened", "luks.finished")
-LVM_POINTS = ("lvm.initialized", "lvm.allocated", "lvm.temporary", "lvm.filled", "lvm.zeroed")
 """These need a kernel with the device-mapper"""
-CEPH_POINTS = ("clone.made", "delete.removed", "fence.blocklisted", "map.started", "unmap.stopped")
 
 
 def failpoint(name: str) -> None:

@@ -10,7 +10,6 @@ from functools import partial
 from pathlib import Path
 
 from moorings_core.kernel import mounts
-from moorings_core.log import get_logger
 from moorings_core.protos import csi_pb2 as csi
 from moorings_core.threads import in_thread
 
@@ -25,7 +24,6 @@ from .staging import Staging
 from .volume_locks import VolumeLocks
 from .volumes import Volumes
 
-log = get_logger(__name__)
 Rpc = csi.NodeServiceCapability.RPC
 OFFERED = (
     Rpc.STAGE_UNSTAGE_VOLUME,

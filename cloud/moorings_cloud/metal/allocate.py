@@ -40,11 +40,6 @@ def is_ours(service: Object) -> bool:
     return wants_address(service) or (service["spec"].get("type") != "LoadBalancer" and bool(ingress(service)))
 
 
-def present(services: Iterable[Object]) -> list[LoadBalancer]:
-    """Return what the Services' statuses say, oldest Service first. One that no longer asks but has addresses is in it, too."""
-    return [balancer_of(s) for s in sorted(services, key=age) if is_ours(s)]
-
-
 def age(service: Object) -> tuple[str, str]:
     """Return a key that sorts Services from the oldest to the newest."""
     return str(service["metadata"].get("creationTimestamp", "")), str(service["metadata"].get("uid", ""))

@@ -31,7 +31,7 @@ from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.threads import run_to_completion
 
 from .audit import is_audited
-from .cluster_model import Node, cluster_policy_of, node_of
+from .cluster_model import cluster_policy_of, node_of
 from .cluster_watch import ClusterPolicyWatch
 from .domain_admission import DomainAdmission
 from .gateway_pods import gateway_key, gateway_of
@@ -111,11 +111,6 @@ class PolicyEnforcer:
         """What the API says, as far as it is followed."""
         cluster = (self.cluster_policies.informer,) if self.cluster_policies.informer else ()
         return self._policies, self._pods, self._namespaces, self._nodes, *cluster
-
-    @property
-    def cluster_nodes(self) -> list[Node]:
-        """The nodes, once there has been a policy."""
-        return list(self._compiler.cluster.nodes.values())
 
     async def started(self) -> None:
         """Wait until this process has brought the kernel up to date once."""

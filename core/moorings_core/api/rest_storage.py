@@ -34,7 +34,6 @@ from .writing.writes import Writer
 
 AggregatedGet = Callable[[str, Mapping[str, str]], Awaitable[Object]]
 """elsewhere(path, query) -> the document; raises ApiError"""
-PODS = Resource("", "v1", "pods", "Pod", True)
 
 
 class RestStorage:

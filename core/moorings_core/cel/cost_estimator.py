@@ -20,7 +20,6 @@ _TARGET = "@target"
 """The compiler binds the target of optMap and optFlatMap to this; cel-go repeats the target, and so counts it at each use"""
 _SCALAR = ("bool", "double", "duration", "int", "timestamp", "uint")
 _WORDS = {"int": "int64", "uint": "uint64"}
-_MATCHES = ("matches", "matches_string")
 _ADDITIONS = ("add_string", "add_bytes", "add_list")
 _COMPARISONS = {"equals", "not_equals"} | {
     f"{word}_{kind}" for word in ("less", "greater", "less_equals", "greater_equals") for kind in ("string", "bytes")

@@ -21,7 +21,6 @@ from .library.declare import AUTHORIZER, RESOURCE_CHECK, Overload
 from .runtime_cost import Budget, CostTracker, running
 
 DYN, BOOL, INT, STRING = "dyn", "bool", "int", "string"
-MAX_CHARACTERS = 50_000
 
 
 class Extension(NamedTuple):

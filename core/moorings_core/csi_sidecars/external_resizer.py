@@ -28,7 +28,6 @@ from moorings_core.kubelet.csi.client import CsiError
 from moorings_core.kubelet.csi.driver_registration import Driver
 from moorings_core.kubelet.csi.node_stage_publish import CsiMounter
 from moorings_core.kubelet.volumes import local_volumes
-from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict
 from moorings_core.ports.objects import Key, Object, key_of
@@ -39,7 +38,6 @@ from .driver_assignment import Assignment, HasDrivers
 from .quantities import quantity
 from .retry_triggers import is_retry_triggered
 
-log = get_logger(__name__)
 EXPANDS = "EXPAND_VOLUME"
 INFEASIBLE = ("INVALID_ARGUMENT", "OUT_OF_RANGE", "NOT_FOUND")
 IN_USE = "FAILED_PRECONDITION"

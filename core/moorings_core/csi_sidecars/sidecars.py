@@ -23,7 +23,6 @@ from moorings_core.kubelet.csi.driver_registration import Driver, PluginWatcher
 from moorings_core.kubelet.csi.node_stage_publish import CsiMounter
 from moorings_core.kubelet.csi.volume_limits import VolumeLimits
 from moorings_core.kubelet.csi.volume_stats import VolumeStats
-from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 
 from .claim_recorder import ClaimRecorder
@@ -40,7 +39,6 @@ from .volume_modifier import Modifier
 if TYPE_CHECKING:
     from .external_attacher import Attacher
 
-log = get_logger(__name__)
 SYNC_SECONDS = 600.0
 
 

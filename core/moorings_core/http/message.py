@@ -7,7 +7,7 @@ import json
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import accumulate
-from typing import Protocol, cast
+from typing import cast
 from urllib.parse import parse_qsl, unquote
 
 REASONS = {
@@ -38,13 +38,6 @@ MAX_WARNINGS_LENGTH, MIN_WARNING_LENGTH = 4096, 256
 """Characters of all warnings together, and the length to which each is truncated if there are more"""
 Peer = Mapping[str, tuple[str, ...]]
 """The client certificate's subject: attribute name to values; empty without one"""
-
-
-class Upgraded(Protocol):
-    """A connection after an upgrade."""
-
-    transport: asyncio.Transport
-    leftover: bytes
 
 
 Write = Callable[[bytes], bool]

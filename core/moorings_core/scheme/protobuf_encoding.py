@@ -18,7 +18,6 @@ from moorings_core.ports.objects import Object
 
 from .protobuf_decoding import INT_OR_STRING, MAGIC, META, QUANTITY, RUNTIME, SCHEMAS, Field, message_of, table_of
 
-WATCH_EVENT = f"{META}.WatchEvent"
 _NUMBERS = ("int32", "int64", "bool")
 
 

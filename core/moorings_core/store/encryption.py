@@ -15,7 +15,6 @@ from dataclasses import replace
 
 from cryptography.exceptions import InvalidTag
 
-from moorings_core.log import get_logger
 from moorings_core.pki.encryption_keys import Keyring
 from moorings_core.ports.store import (
     Batches,
@@ -32,7 +31,6 @@ from moorings_core.ports.store import (
     write_problem,
 )
 
-log = get_logger(__name__)
 MARK = b"\0aes-256-gcm:1:"
 NONCE_BYTES = 12
 PAGE = 256

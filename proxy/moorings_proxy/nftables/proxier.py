@@ -7,7 +7,6 @@ import socket
 from collections.abc import Iterable, Sequence
 from contextlib import ExitStack, closing
 from itertools import product
-from typing import TypeVar
 
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.conntrack import Conntrack
@@ -23,7 +22,6 @@ from moorings_proxy.packed_table import PackedTable
 from .family_table import FamilyTable
 from .ruleset import TABLE, Ruleset
 
-T = TypeVar("T")
 log = get_logger(__name__)
 INLINE = 8
 """A change of so few services is committed on the event loop: it takes less time than a thread's wake-up."""

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from moorings_cloud.metal import arp, ndp_responder
-from moorings_cloud.metal.allocate import ORIGINS, ingress, plan, present, wants_address
+from moorings_cloud.metal.allocate import ORIGINS, age, balancer_of, ingress, is_ours, plan, wants_address
 from moorings_cloud.metal.allocator import assign
 from moorings_cloud.metal.arp import Request, parse_request
 from moorings_cloud.metal.pools import PoolError, parse_pools
@@ -21,6 +21,11 @@ POOLS = parse_pools(
         ]
     }
 )
+
+
+def present(services):
+    """Return what the Services' statuses say, oldest Service first."""
+    return [balancer_of(each) for each in sorted(services, key=age) if is_ours(each)]
 
 
 def service(name: str, *, age: int = 0, addresses: tuple = (), annotations: dict | None = None, **spec) -> dict:

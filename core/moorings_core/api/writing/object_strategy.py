@@ -25,7 +25,6 @@ from moorings_core.scheme.kinds import Kind
 from moorings_core.scheme.omitempty import fill_empty_fields
 from moorings_core.scheme.schema import Nulls, check_types, find_unknown, is_clean, prune
 
-Errors = Sequence[FieldError]
 Work = Callable[[Callable[[Object], Object], Object], Awaitable[Object]]
 
 

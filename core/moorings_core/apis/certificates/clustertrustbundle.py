@@ -122,9 +122,6 @@ def validate_update(new: Object, old: Object) -> list[FieldError]:
     return [invalid(SIGNER, after.get("signerName", ""), "field is immutable")]
 
 
-KIND = ("certificates.k8s.io", "clustertrustbundles")
-
-
 STRATEGY = Strategy(
     validate_name=validate_name,
     validate=validate,

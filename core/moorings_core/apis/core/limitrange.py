@@ -15,7 +15,7 @@ from moorings_core.scheme.validation.resource_names import container_resource, m
 from moorings_core.values import names
 from moorings_core.values.quantity import parse
 
-LIMITS, SPEC = Path("spec.limits"), Path("spec")
+LIMITS = Path("spec.limits")
 
 
 def set_defaults(obj: Object) -> None:

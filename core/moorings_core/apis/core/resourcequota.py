@@ -16,7 +16,7 @@ from moorings_core.scheme.printer_column import AGE, NAME, Column
 from moorings_core.scheme.validation.resource_names import amounts, is_of_quotas, quota_resource
 from moorings_core.values.quantity import compare
 
-LIMITS, SPEC = Path("spec.limits"), Path("spec")
+SPEC = Path("spec")
 OF_PODS = ("pods", "cpu", "memory", "limits.cpu", "limits.memory", "requests.cpu", "requests.memory")
 OF_CLAIMS = ("persistentvolumeclaims", "requests.storage")
 SCOPES: Mapping[str, Sequence[str]] = {

@@ -9,7 +9,7 @@ from moorings_core.scheme.printer_column import AGE, NAME, Column
 from moorings_core.scheme.validation.declarative import mark_late
 from moorings_core.values import names
 
-CIDRS, PARENT = Path("spec.cidrs"), Path("spec.parentRef")
+PARENT = Path("spec.parentRef")
 IMMUTABLE = "field is immutable"
 
 

@@ -14,7 +14,7 @@ from moorings_core.ports.objects import Object
 from moorings_core.scheme.field_errors import FieldError, Path, invalid, required
 from moorings_core.scheme.printer_column import AGE, NAME, Column
 
-CIDRS, PARENT = Path("spec.cidrs"), Path("spec.parentRef")
+CIDRS = Path("spec.cidrs")
 IMMUTABLE = "field is immutable"
 
 

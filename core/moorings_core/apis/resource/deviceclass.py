@@ -14,7 +14,7 @@ from moorings_core.scheme.validation import declarative
 from moorings_core.scheme.validation.resource_names import is_extended
 from moorings_core.values import names
 
-GROUP, SPEC = "resource.k8s.io", Path("spec")
+SPEC = Path("spec")
 
 
 def validate(obj: Object) -> list[FieldError]:

@@ -13,7 +13,7 @@ from moorings_core.ports.objects import Object
 from moorings_core.scheme.field_errors import FieldError, Path, invalid
 from moorings_core.scheme.printer_column import AGE, NAME
 
-GROUP, SPEC = "resource.k8s.io", Path("spec")
+SPEC = Path("spec")
 IMMUTABLE = "field is immutable"
 
 

@@ -19,7 +19,7 @@ from .wire import Ip, attribute, family_of, mac_bytes, nested, text, u32
 IFF_UP = 1
 NUD_PERMANENT, NUD_NOARP, NTF_SELF, NTF_PROXY = 0x80, 0x40, 0x02, 0x08
 RTNH_F_ONLINK = 4
-IFA_F_NODAD, IFA_F_NOPREFIXROUTE = 0x02, 0x200
+IFA_F_NODAD = 0x02
 ABSENT = frozenset({errno.ENOENT, errno.ENODEV, errno.ESRCH, errno.EADDRNOTAVAIL})
 
 

@@ -18,7 +18,7 @@ from .wire import Ip, attributes, ip_of, mac_text, number, string
 IFF_UP, IFF_LOWER_UP = 1, 0x10000
 UNICAST, LOCAL, BLACKHOLE, UNREACHABLE = 1, 2, 6, 7
 SCOPE_UNIVERSE, SCOPE_LINK, SCOPE_HOST = 0, 253, 254
-MAIN, BOOT, STATIC, BIRD = 254, 3, 4, 12
+MAIN, STATIC, BIRD = 254, 4, 12
 ARP_IGNORE, ROUTE_LOCALNET = 19, 26
 """Settings of net/ipv4/conf/LINK by number. Source: linux/ip.h, IPV4_DEVCONF_*"""
 REMEMBERED = 4096

@@ -14,13 +14,11 @@ import orjson
 
 from moorings_core.client.transport import request_head
 from moorings_core.http.duplex import run_until_first_ends
-from moorings_core.log import get_logger
 from moorings_core.ports.errors import ServiceUnavailable
 
 from . import spdy
 from .client_streams import CLOSE, ERROR, RESIZE, STDERR, STDIN, STDOUT, Client
 
-log = get_logger(__name__)
 PLAIN = "channel.k8s.io"
 PROTOCOLS = ("v5.channel.k8s.io", "v4.channel.k8s.io", PLAIN)
 HEAD_SECONDS = 30.0

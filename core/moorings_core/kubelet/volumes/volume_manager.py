@@ -19,7 +19,6 @@ from moorings_core.kubelet.csi.capability import mount_options_of
 from moorings_core.kubelet.csi.node_stage_publish import CsiMounter
 from moorings_core.kubelet.environment import expand
 from moorings_core.kubelet.unsupported_features import is_recursive
-from moorings_core.log import get_logger
 from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import CniDirectories, MountSpec
 
@@ -30,7 +29,6 @@ from .image_volumes import ImageVolumes, holds_image
 from .projected_volumes import volume_files
 from .referenced_objects import Snapshot
 
-log = get_logger(__name__)
 LIVE = ("configMap", "secret", "downwardAPI", "projected")
 BY_DRIVER = ("persistentVolumeClaim", "ephemeral", "csi")
 OF_EVERY_VOLUME = {

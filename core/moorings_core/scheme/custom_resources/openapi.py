@@ -10,7 +10,6 @@ from moorings_core.scheme import field_descriptions
 from .schema import METADATA
 
 LIST_META = "io.k8s.apimachinery.pkg.apis.meta.v1.ListMeta"
-_CHILDREN = ("properties",)
 _RULES = "x-kubernetes-validations"
 
 TYPE_FIELDS = {

@@ -7,12 +7,11 @@ Source: external-snapshotter's API v1, and its common controller, createSnapshot
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
 from moorings_core.api.access.node_view import GROUP, SNAPSHOT, TOPOLOGY_ANNOTATION, MutableFields, NodeView, volume_handle
 from moorings_core.component_helpers import csi_secrets
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Object
 
 GROUP_HANDLE = f"{GROUP}/volumeGroupSnapshotHandle"
 """Annotation of the content of a member: it is taken and deleted with its group"""
@@ -82,7 +81,6 @@ GROUP_SNAPSHOT = SnapshotKind(
     class_name="volumeGroupSnapshotClassName",
     domain="groupsnapshot.storage.kubernetes.io",
 )
-Secret = Callable[[Mapping[str, str]], "Key | None"]
 
 
 def content(kind: SnapshotKind, view: NodeView, operation: str, subresource: str, new: Object, old: Object) -> str:

@@ -18,7 +18,7 @@ from moorings_core.scheme.printer_column import AGE, NAME, UNSET, Column, field_
 from moorings_core.scheme.warnings.common import ENDED
 from moorings_core.scheme.warnings.node_labels import expressions
 
-SPEC, ANNOTATIONS = Path("spec"), Path("metadata.annotations")
+ANNOTATIONS = Path("metadata.annotations")
 CLASS, OPTIONS = "volume.beta.kubernetes.io/storage-class", "volume.beta.kubernetes.io/mount-options"
 _CLASS_WORDS = 'deprecated since v1.8; use "storageClassName" attribute instead'
 
