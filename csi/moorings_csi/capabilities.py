@@ -47,6 +47,19 @@ def unsupported(capabilities: Iterable[csi.VolumeCapability], features: Features
     return ""
 
 
+def confirmation(
+    request: csi.ValidateVolumeCapabilitiesRequest, mutable_parameters: Mapping[str, str] | None = None
+) -> csi.ValidateVolumeCapabilitiesResponse:
+    """Return the response that confirms a request's context, capabilities and parameters, and the given mutable parameters."""
+    confirmed = csi.ValidateVolumeCapabilitiesResponse.Confirmed(
+        volume_context=request.volume_context,
+        volume_capabilities=request.volume_capabilities,
+        parameters=request.parameters,
+        mutable_parameters=mutable_parameters,
+    )
+    return csi.ValidateVolumeCapabilitiesResponse(confirmed=confirmed)
+
+
 def fs_type(capabilities: Iterable[csi.VolumeCapability]) -> str:
     """Return the file system that the capabilities ask for, or ""."""
     return next((c.mount.fs_type for c in capabilities if c.mount.fs_type), "")

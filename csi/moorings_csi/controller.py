@@ -97,13 +97,7 @@ class Controller:
             reason = f"{record.id} is a {'block' if record.block else 'file system'} volume"
         if reason:
             return csi.ValidateVolumeCapabilitiesResponse(message=reason)
-        confirmed = csi.ValidateVolumeCapabilitiesResponse.Confirmed(
-            volume_context=request.volume_context,
-            volume_capabilities=request.volume_capabilities,
-            parameters=request.parameters,
-            mutable_parameters=request.mutable_parameters,
-        )
-        return csi.ValidateVolumeCapabilitiesResponse(confirmed=confirmed)
+        return capabilities.confirmation(request, request.mutable_parameters)
 
     async def ListVolumes(self, request: csi.ListVolumesRequest) -> csi.ListVolumesResponse:
         """Return volumes by id; the token is the last id of the page before."""

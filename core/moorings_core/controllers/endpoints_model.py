@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
+from moorings_core.addresses import family_of
 from moorings_core.client.resources import SERVICES
 from moorings_core.component_helpers.sidecars import sidecars
 from moorings_core.ports.objects import Key, Object, is_deleting, key_of
@@ -69,7 +70,7 @@ class _PodChanges(ChangeLog):
 
 def address_of(pod: Object, wanted: str) -> str:
     """Return the address of a family at which a pod backs Services, "" for none: a finished pod has none."""
-    return "" if pods.is_finished(pod) else next((address for address in addresses(pod) if family(address) == wanted), "")
+    return "" if pods.is_finished(pod) else next((address for address in addresses(pod) if family_of(address) == wanted), "")
 
 
 def addresses(pod: Object) -> Sequence[str]:
@@ -77,11 +78,6 @@ def addresses(pod: Object) -> Sequence[str]:
     status = pod.get("status", {})
     listed = [entry["ip"] for entry in status.get("podIPs") or () if entry.get("ip")]
     return listed or ([status["podIP"]] if status.get("podIP") else [])
-
-
-def family(address: str) -> str:
-    """Return "IPv4" or "IPv6"."""
-    return "IPv6" if ":" in address else "IPv4"
 
 
 def ports_of(service: Object, pod: Object) -> tuple[Port, ...]:

@@ -9,6 +9,7 @@ import ipaddress
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 
+from moorings_core.addresses import family_of
 from moorings_core.client.resources import ENDPOINT_SLICES, ENDPOINTS, SERVICES
 from moorings_core.ports.client import Create, Update
 from moorings_core.ports.errors import NotFound
@@ -84,7 +85,7 @@ def wanted_of(endpoints: Object) -> tuple[Mapping[Group, list[Object]], list[Pen
                 else:
                     count += 1
                     ip = made["addresses"][0]
-                    found.setdefault((model.family(ip), ports), {})[f"{ip} {made.get('targetRef')}"] = made
+                    found.setdefault((family_of(ip), ports), {})[f"{ip} {made.get('targetRef')}"] = made
     notes = []
     if wrong:
         text = f"Skipped {wrong} invalid IP addresses when mirroring to EndpointSlices"

@@ -78,10 +78,7 @@ class Controller:
         await storage_call(partial(self._volumes.size, await self._credentials.for_call(request.secrets, volume.place), volume))
         if reason := self._unsupported(request.volume_capabilities):
             return csi.ValidateVolumeCapabilitiesResponse(message=reason)
-        confirmed = csi.ValidateVolumeCapabilitiesResponse.Confirmed(
-            volume_context=request.volume_context, volume_capabilities=request.volume_capabilities, parameters=request.parameters
-        )
-        return csi.ValidateVolumeCapabilitiesResponse(confirmed=confirmed)
+        return capabilities.confirmation(request)
 
     async def ControllerExpandVolume(self, request: csi.ControllerExpandVolumeRequest) -> csi.ControllerExpandVolumeResponse:
         """Let a volume grow."""

@@ -97,13 +97,7 @@ class Controller:
         await storage_call(partial(self._disks.get, request.volume_id))
         if reason := volume_request.unsupported(request.volume_capabilities, self._features):
             return csi.ValidateVolumeCapabilitiesResponse(message=reason)
-        confirmed = csi.ValidateVolumeCapabilitiesResponse.Confirmed(
-            volume_context=request.volume_context,
-            volume_capabilities=request.volume_capabilities,
-            parameters=request.parameters,
-            mutable_parameters=request.mutable_parameters,
-        )
-        return csi.ValidateVolumeCapabilitiesResponse(confirmed=confirmed)
+        return capabilities.confirmation(request, request.mutable_parameters)
 
     async def ListVolumes(self, request: csi.ListVolumesRequest) -> csi.ListVolumesResponse:
         """Return the disks of this cluster with the machines that have them."""

@@ -58,10 +58,7 @@ class Controller:
         await self._require_volume(request.volume_id)
         if reason := capabilities.unsupported(request.volume_capabilities, FEATURES):
             return csi.ValidateVolumeCapabilitiesResponse(message=reason)
-        confirmed = csi.ValidateVolumeCapabilitiesResponse.Confirmed(
-            volume_context=request.volume_context, volume_capabilities=request.volume_capabilities, parameters=request.parameters
-        )
-        return csi.ValidateVolumeCapabilitiesResponse(confirmed=confirmed)
+        return capabilities.confirmation(request)
 
     async def ControllerExpandVolume(self, request: csi.ControllerExpandVolumeRequest) -> csi.ControllerExpandVolumeResponse:
         """Accept a larger size, so that manifests work unchanged: nothing enforces it."""

@@ -10,6 +10,7 @@ import asyncio
 from collections.abc import Sequence
 from pathlib import Path
 
+from moorings_core.addresses import url_host
 from moorings_core.kernel import remote_mounts
 from moorings_core.kernel.remote_mounts import RemoteMountError
 from moorings_core.ports.objects import Object
@@ -22,7 +23,7 @@ MOUNT_SECONDS, UNMOUNT_SECONDS = 30.0, 60.0
 
 async def mount(source: Object, target: Path, options: Sequence[str], *, read_only: bool) -> str:
     """Mount an export, unless it is mounted; return where. source: the `nfs` of a volume. Raises VolumeError, OSError."""
-    export = f"{_host(source['server'])}:{source['path']}"
+    export = f"{url_host(source['server'])}:{source['path']}"
     chosen = sorted({*filter(None, options), *(["ro"] if read_only or source.get("readOnly") else [])})
     try:
         if await asyncio.to_thread(remote_mounts.is_mounted, target):
@@ -43,7 +44,3 @@ async def release(directory: Path) -> None:
                 await remote_mounts.unmount(path, UNMOUNT_SECONDS)
             except RemoteMountError as error:
                 raise VolumeError(f"{path} is not unmounted: {error}") from error
-
-
-def _host(server: str) -> str:
-    return f"[{server}]" if ":" in server else server
