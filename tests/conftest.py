@@ -6,8 +6,8 @@ import signal
 import pytest
 from hypothesis import settings
 
-from tests import packages
-from tests.etcd_process import Etcd
+from tests.support import packages
+from tests.support.etcd_process import Etcd
 
 pytest_plugins = ["tests.gates.quarantine", "tests.gates.skip_plugin", "tests.gates.timeout_plugin", "tests.gates.verdict"]
 
@@ -31,8 +31,8 @@ def etcd(tmp_path):
 
 @pytest.fixture
 def installed_file_disks(tmp_path):
-    """The package of `tests.file_disks`, which this process finds, and those that have the directory on Python's path."""
-    from tests import file_disks
+    """The package of `tests.support.file_disks`, which this process finds, and those that have the directory on Python's path."""
+    from tests.support import file_disks
 
     site = tmp_path / "site"
     packages.install(site, "file_disks", inspect.getsource(file_disks), file_disks.ENTRY_POINTS)

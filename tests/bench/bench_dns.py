@@ -19,7 +19,7 @@ from pathlib import Path
 
 from tests.bench import report
 from tests.differential import peers
-from tests.token_kubeconfig import KUBECONFIG
+from tests.support.token_kubeconfig import KUBECONFIG
 
 COREDNS = peers.UPSTREAM / "coredns"
 COREFILE = """

@@ -10,7 +10,7 @@ import contextlib
 import signal
 import time
 
-from tests.bare_metal import ADDRESS, IGNORES_ANNOUNCEMENTS, Segment, Speakers, segment
+from tests.support.bare_metal import ADDRESS, IGNORES_ANNOUNCEMENTS, Segment, Speakers, segment
 
 from .report import figure, spread
 

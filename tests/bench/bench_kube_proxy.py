@@ -30,7 +30,7 @@ from tests.bench import report
 from tests.bench.bench_paths import in_cgroup
 from tests.bench.bench_proxy import objects
 from tests.differential import peers
-from tests.token_kubeconfig import KUBECONFIG
+from tests.support.token_kubeconfig import KUBECONFIG
 
 KUBE_PROXY = peers.UPSTREAM / "kube-proxy"
 PROXIES = ("moorings nftables", "moorings ebpf", "kube-proxy")

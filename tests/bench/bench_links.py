@@ -10,7 +10,7 @@ import statistics
 from moorings_core.ports.links import LinkProperties
 from moorings_labs.links import netem
 from tests.bench import report
-from tests.two_hosts import RIGHT, RIGHT6, two_hosts
+from tests.support.two_hosts import RIGHT, RIGHT6, two_hosts
 
 PINGS = 1000
 DELAY_MS = 20

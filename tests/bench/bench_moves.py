@@ -24,7 +24,7 @@ from moorings_core.volume_copy.target import LocalTarget
 from moorings_labs.cluster import Cluster
 from moorings_labs.pytest_plugin import temporary_lab
 from moorings_testing import claim, pod
-from tests.loop_filesystems import filesystem
+from tests.support.loop_filesystems import filesystem
 
 from .report import figure
 

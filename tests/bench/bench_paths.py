@@ -36,7 +36,7 @@ from moorings_proxy.ipvs import IpvsProxy
 from moorings_proxy.nftables import NftablesProxy
 from moorings_testing import netlab
 from tests.bench import report
-from tests.traffic import Echo
+from tests.support.traffic import Echo
 
 MODES = ("vxlan", "wireguard", "routed", "underlay")
 SECONDS, TRIPS, FIRSTS, PORT, IPERF = 3, 5000, 500, 7777, 5201

@@ -26,7 +26,7 @@ from moorings_core import problems
 from moorings_core.client.resources import NAMESPACES, NETWORK_POLICIES, PODS
 from tests.bench.bench_flows import CHUNK, PORT, RESET
 from tests.bench.rounds import ROUNDS, alternate, compare
-from tests.policy_objects import ALL, cluster_policy, namespaces, rule, tcp
+from tests.support.policy_objects import ALL, cluster_policy, namespaces, rule, tcp
 
 POLICIES = 1000
 SLICES, SECONDS = 30, 0.015

@@ -35,9 +35,9 @@ from tests.bench import reference_network
 from tests.bench.bench_kube_proxy import KUBE_PROXY
 from tests.bench.bench_paths import IPERF, MODES, PORT, VIRTUAL, Fabric, in_cgroup, serving
 from tests.bench.rounds import ROUNDS, alternate, compare
-from tests.forwarding import forwarded_packets
 from tests.netns.cni.cni_support import until
-from tests.traffic import ask_tcp
+from tests.support.forwarding import forwarded_packets
+from tests.support.traffic import ask_tcp
 
 T = TypeVar("T")
 SECONDS = 1

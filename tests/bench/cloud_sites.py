@@ -12,7 +12,7 @@ from typing import Any
 
 from moorings_labs.clouds.aws import AwsDouble
 from tests.differential import peers
-from tests.token_kubeconfig import KUBECONFIG
+from tests.support.token_kubeconfig import KUBECONFIG
 from tests.upstream.clouds import aws_programs, gce_programs
 
 POD_RANGE = "10.64.0.0/14"

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from moorings_labs.cluster import Cluster
 from moorings_labs.image.image_archive import Image
-from tests import metrics_server
+from tests.support import metrics_server
 
 PROGRAMS = ("resource-consumer", "consume-cpu", "metrics-server")
 """What scripts/upstream.sh builds for them"""

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from moorings_labs.cluster import Cluster, run
-from tests import registry
+from tests.support import registry
 
 from . import autoscaling, images, snapshot_controller, surroundings
 from .images import UPSTREAM

@@ -11,7 +11,7 @@ from pathlib import Path
 from moorings_labs import layout
 from moorings_labs.cluster import Cluster
 from moorings_labs.image.image_archive import Image, write_archive
-from tests import registry
+from tests.support import registry
 
 from .images import AGNHOST, PAUSE
 from .lists import COREDNS, CREDENTIAL_PROVIDER, FOLDER

@@ -7,7 +7,7 @@ import tempfile
 from pathlib import Path
 
 from moorings_labs.cluster import run
-from tests import installed, my_app_images
+from tests.support import installed, my_app_images
 
 from .cases import PLANTED, REVERTED, Edit
 

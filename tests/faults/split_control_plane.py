@@ -21,8 +21,8 @@ from moorings_core.api.identity_lease import candidate_of, identity_of
 from moorings_core.kernel.nftables import libnftables
 from moorings_labs.cluster import Cluster
 from moorings_labs.pytest_plugin import MOORINGS
-from tests import etcd_process
 from tests.e2e.lab import places
+from tests.support import etcd_process
 
 from .cells import SPLIT, Cell
 from .trial import FAULT_SECONDS

@@ -12,7 +12,7 @@ from .catalog import SUITES
 from .suite import ROOT, Suite
 
 PACKAGE_PREFIX = "moorings_"
-SHARED = ("tests", "tests/gates", "testing", "labs/pytest_support")
+SHARED = ("tests", "tests/support", "tests/gates", "testing", "labs/pytest_support")
 """Folders whose Python code nearly all suites use"""
 SHARED_FILES = ("pyproject.toml", "uv.lock", "Makefile", "labs/moorings_labs/cluster.py", "labs/moorings_labs/pytest_plugin.py")
 

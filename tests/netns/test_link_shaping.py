@@ -8,7 +8,7 @@ import statistics
 import subprocess
 
 import pytest
-from tests.two_hosts import RIGHT, RIGHT6, two_hosts
+from tests.support.two_hosts import RIGHT, RIGHT6, two_hosts
 from tests.vm import machine
 
 from moorings_core.kernel.namespaces import call_in

@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from tests.tutorial_pages import matches, outputs_of, script_of, steps_of
+from tests.support.tutorial_pages import matches, outputs_of, script_of, steps_of
 
 
 @pytest.mark.parametrize(

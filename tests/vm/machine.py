@@ -20,7 +20,7 @@ import time
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from tests.static_busybox import static_busybox
+from tests.support.static_busybox import static_busybox
 
 ROOT = Path(__file__).parents[2]
 KERNEL = ROOT / "build" / "vm" / "kernel"

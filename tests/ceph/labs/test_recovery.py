@@ -9,7 +9,7 @@ import pytest
 
 from tests.e2e.lab.pods_support import NEVER_EVICTED
 from tests.e2e.lab.test_volumes import apply, claim, pod, volume
-from tests.volume_scan import scan
+from tests.support.volume_scan import scan
 
 from .losses import PATIENCE, stateful_set
 

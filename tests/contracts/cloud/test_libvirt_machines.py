@@ -7,7 +7,7 @@ from dataclasses import replace
 from xml.etree import ElementTree
 
 import pytest
-from tests.own_libvirtd import Libvirtd, domain_xml, needed
+from tests.support.own_libvirtd import Libvirtd, domain_xml, needed
 
 from moorings_cloud.engine.errors import ForeignResource, InvalidConfiguration, ResourceInUse, ResourceNotFound
 from moorings_cloud.libvirt.connection import Hypervisors

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from tests.own_libvirtd import Libvirtd, domain_xml, needed
+from tests.support.own_libvirtd import Libvirtd, domain_xml, needed
 
 from moorings_cloud import cloud_init
 from moorings_cloud.engine.errors import ForeignResource, InvalidConfiguration

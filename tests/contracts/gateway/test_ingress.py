@@ -14,7 +14,7 @@ from moorings_core.ports.gateway import INGRESS_SERVICE, LOCAL_CA, NAMESPACE
 from moorings_gateway.haproxy.access_log import AccessLog
 from moorings_gateway.resources import INGRESSES, PREFIX
 from moorings_testing.waiting import until
-from tests.json_lines import written_records
+from tests.support.json_lines import written_records
 
 from .world import backend, ingress, rule, secret
 

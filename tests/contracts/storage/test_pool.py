@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 
 import pytest
-from tests.loop_filesystems import described
+from tests.support.loop_filesystems import described
 
 from moorings_core.kernel import btrfs, loop_devices, mounts
 from moorings_csi.driver import DriverOptions, open_ledger

@@ -1,6 +1,6 @@
 import pytest
 
-from tests.etcd_process import Etcd
+from tests.support.etcd_process import Etcd
 
 
 @pytest.fixture(scope="module")

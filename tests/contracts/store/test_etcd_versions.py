@@ -8,7 +8,7 @@ from aetcd import rpc
 from moorings_core.release import UnknownFormat
 from moorings_core.store.etcd.store import EtcdStore
 from moorings_core.store.etcd.versions import UnsupportedEtcd, is_durable
-from tests.etcd_process import Etcd, program
+from tests.support.etcd_process import Etcd, program
 
 
 def test_which_versions_keep_acknowledged_writes():

@@ -10,8 +10,8 @@ from moorings_core import patience
 from moorings_core.ports.store import PutRecord, StoreUnavailable
 from moorings_core.store.etcd.store import EtcdStore
 from moorings_core.store.etcd.versions import is_reliable
-from tests.etcd_process import CURRENT, Etcd, program
-from tests.relay import Relay
+from tests.support.etcd_process import CURRENT, Etcd, program
+from tests.support.relay import Relay
 
 ROUNDS = 6
 

@@ -24,7 +24,7 @@ from moorings_core.store.etcd.store import EtcdStore
 from moorings_core.store.memory import MemoryStore
 from moorings_core.store.sqlite import CorruptStore, SqliteStore
 from moorings_testing.contracts.store import StoreContract, changes
-from tests.etcd_process import Etcd
+from tests.support.etcd_process import Etcd
 
 prefixes = itertools.count()
 

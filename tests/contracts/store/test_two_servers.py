@@ -10,7 +10,7 @@ from moorings_core.http.message import Request
 from moorings_core.pki.jwt_keys import TokenSigner
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.store.etcd.store import EtcdStore
-from tests.relay import Relay
+from tests.support.relay import Relay
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 STREAMING_LIST = "sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true"

@@ -6,7 +6,7 @@ import pytest
 
 from moorings_core.volume_copy.rounds import Copy
 from moorings_core.volume_copy.target import LocalTarget
-from tests.loop_filesystems import filesystem
+from tests.support.loop_filesystems import filesystem
 
 
 @pytest.fixture

@@ -14,7 +14,7 @@ from moorings_core.volume_copy.errors import TargetFull, TargetUnfit
 from moorings_core.volume_copy.ranges import merged
 from moorings_core.volume_copy.rounds import Copy
 from moorings_core.volume_copy.target import LocalTarget
-from tests.loop_filesystems import loop_device
+from tests.support.loop_filesystems import loop_device
 
 MIB = 1 << 20
 

@@ -15,7 +15,7 @@ from moorings_core.volume_copy.receiver import Receiver
 from moorings_core.volume_copy.remote import RemoteTarget
 from moorings_core.volume_copy.rounds import Copy
 from moorings_core.volume_copy.wire import Certificates
-from tests.loop_filesystems import described
+from tests.support.loop_filesystems import described
 
 from .test_trees import fill
 

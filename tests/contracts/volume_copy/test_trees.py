@@ -17,7 +17,7 @@ from moorings_core.volume_copy.errors import CopyFailed, CopyInterrupted, Target
 from moorings_core.volume_copy.rounds import Copy
 from moorings_core.volume_copy.target import LocalTarget
 from moorings_testing.small_disk import small_disk
-from tests.loop_filesystems import described, filesystem
+from tests.support.loop_filesystems import described, filesystem
 
 MIB = 1 << 20
 ALL = ["ext4", "xfs", "btrfs"]

@@ -13,7 +13,7 @@ import yaml
 
 from moorings_core import patience
 from moorings_core.client.http import HttpClient
-from tests.json_lines import written_records
+from tests.support.json_lines import written_records
 
 from .server_process import KUBECTL
 

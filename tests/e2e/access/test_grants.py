@@ -17,7 +17,7 @@ from moorings_core.operations.access import grants
 from moorings_core.operations.access.objects import KEY, LABEL, NAMESPACE
 from moorings_core.operations.admin_client import with_client
 from moorings_core.ports.errors import ServiceUnavailable
-from tests.dry_runs import plan_of
+from tests.support.dry_runs import plan_of
 
 pytestmark = pytest.mark.slow
 

@@ -12,7 +12,7 @@ from moorings_core.client import kubeconfig
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import CONFIG_MAPS, SECRETS
 from moorings_core.ports.errors import Forbidden
-from tests.json_lines import written_records
+from tests.support.json_lines import written_records
 
 
 def curl(*words):

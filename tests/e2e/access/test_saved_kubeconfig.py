@@ -13,7 +13,7 @@ from moorings_core.operations.clusters.local_files import LocalFiles
 from moorings_core.operations.report import collection
 from moorings_core.operations.status.cluster_status import cluster_status
 from moorings_core.pki.authority import Authority
-from tests.report_archive import files_of
+from tests.support.report_archive import files_of
 
 pytestmark = pytest.mark.slow
 WITHOUT_SSH = """

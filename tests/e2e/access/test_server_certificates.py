@@ -7,7 +7,7 @@ import pytest
 from moorings_core.pki.authority import Authority, Certificate
 from moorings_core.pki.kubeconfig import embedded_certificate, with_certificate
 from moorings_core.pki.validity import validity
-from tests.old_certificates import aged
+from tests.support.old_certificates import aged
 
 from .server_process import Server
 

@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from tests.packages import install_example_addon
+from tests.support.packages import install_example_addon
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(240)]
 FILE = "lab: {nodes: [{name: server, roles: [server]}, {count: 2}]}\n"

@@ -1,6 +1,7 @@
 """A StatefulSet on disks that are attached to machines: its pod moves to another node with its data.
 
-The cloud is the double `tests.file_disks`, a package that is not ours: it brings port and backend by entry points, as any author's would.
+The cloud is the double `tests.support.file_disks`, a package that is not ours: it brings port and backend by entry points,
+as any author's would.
 """
 
 import pytest

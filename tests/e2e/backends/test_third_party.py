@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from moorings_labs.cluster import run
-from tests.packages import install
+from tests.support.packages import install
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(180)]
 MOORINGS = [sys.executable, "-m", "moorings_core.cli"]

@@ -12,7 +12,7 @@ from moorings_labs import layout
 from moorings_labs.cluster import Cluster
 from moorings_labs.lab import find_lab
 from moorings_labs.pytest_plugin import temporary_lab
-from tests.dry_runs import OF_A_LAB, plan_of
+from tests.support.dry_runs import OF_A_LAB, plan_of
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(240)]
 CLUSTER = "lab: {profile: default, nodes: [{count: 1}]}"

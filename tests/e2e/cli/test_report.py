@@ -7,7 +7,7 @@ import pytest
 from moorings_core import release
 from moorings_labs.lab import find_lab
 from tests.e2e.lab.pods_support import config_map, container, pod, secret
-from tests.report_archive import files_of
+from tests.support.report_archive import files_of
 
 pytestmark = [pytest.mark.lab, pytest.mark.slow, pytest.mark.timeout(240)]
 FILE = "# PLANTED-comment\nstorage: []\nlab: {nodes: [{name: server, roles: [server]}, {count: 1}]}"

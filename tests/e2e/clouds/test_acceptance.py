@@ -11,7 +11,7 @@ import pytest
 
 from moorings_core.operations.acceptance import STEPS
 from tests.e2e.recovery.sites import PATIENCE
-from tests.transcripts import Transcript
+from tests.support.transcripts import Transcript
 
 from .trial_account import COMMAND, Account
 

@@ -6,8 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from tests.dry_runs import plan_of
 from tests.e2e.recovery.sites import PATIENCE
+from tests.support.dry_runs import plan_of
 
 from .trial_account import COMMAND, Account
 

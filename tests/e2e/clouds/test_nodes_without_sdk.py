@@ -8,7 +8,7 @@ import pytest
 from moorings_labs import layout
 from moorings_labs.node.platform_environment import API_PORT
 from tests.e2e.backends.test_disks import SET, starts
-from tests.volume_scan import scan
+from tests.support.volume_scan import scan
 
 from .platforms import TWO_NODES
 

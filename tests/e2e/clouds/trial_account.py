@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 import yaml
 
 from tests.e2e.recovery.sites import PATIENCE, shipped_file
-from tests.transcripts import Transcript
+from tests.support.transcripts import Transcript
 
 COMMAND = "moorings cloud acceptance -f /mnt/work/cluster.yaml --out /mnt/work/transcript.json --yes"
 KEY = "projects/my-project/locations/europe-west4/keyRings/shop/cryptoKeys/disks"

@@ -15,7 +15,7 @@ from moorings_core.operations.clusters.hosts import Host, Target
 from moorings_core.operations.clusters.releases import Bundles
 from moorings_core.operations.clusters.ssh import Connection, ScriptFailed
 from tests.e2e.install.debian_root import ENTER, DebianRoot
-from tests.installed import SYSTEM_PATH
+from tests.support.installed import SYSTEM_PATH
 
 pytestmark = [pytest.mark.long, pytest.mark.full_setup, pytest.mark.timeout(2400)]
 CONFIG = load_text("machines: {hosts: [{address: a, roles: [server, node]}, {address: b, roles: [server]}, {address: c, roles: [server]}]}")

@@ -19,7 +19,7 @@ from moorings_cni import routes
 from moorings_core.component_helpers import probe_pods
 from moorings_core.operations.bundles.wheels import cache_directory
 from moorings_core.ports.provisioning import DEFAULT_USER
-from tests.own_libvirtd import Libvirtd, needed
+from tests.support.own_libvirtd import Libvirtd, needed
 
 SECONDS = 1500
 pytestmark = [pytest.mark.libvirt, pytest.mark.timeout(3 * SECONDS)]

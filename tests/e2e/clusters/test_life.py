@@ -5,8 +5,8 @@ import re
 import pytest
 
 from moorings_labs.image.image_archive import DEMO
-from tests.installed import install_wheel
-from tests.picky_pod import PICKY_POD
+from tests.support.installed import install_wheel
+from tests.support.picky_pod import PICKY_POD
 
 from .metal import metal, wheel_with_startup_code
 

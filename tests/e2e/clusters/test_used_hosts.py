@@ -3,7 +3,7 @@
 import pytest
 import yaml
 
-from tests.installed import ROOT
+from tests.support.installed import ROOT
 
 from .metal import KUBELET, metal
 

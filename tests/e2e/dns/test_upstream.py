@@ -19,7 +19,7 @@ from moorings_proxy.dns.forward import Forwarder
 from moorings_proxy.dns.resolver import Resolver
 from moorings_proxy.dns.server import Server
 from moorings_proxy.dns.service_records import Zone
-from tests.bind_process import Bind
+from tests.support.bind_process import Bind
 
 RECORDS = """
 www IN A 192.0.2.80

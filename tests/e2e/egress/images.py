@@ -12,7 +12,7 @@ import tarfile
 import urllib.request
 from pathlib import Path
 
-from tests.installed import ROOT, SYSTEM_PATH
+from tests.support.installed import ROOT, SYSTEM_PATH
 
 OCI = "application/vnd.oci.image"
 PLATFORM = {"architecture": {"x86_64": "amd64", "aarch64": "arm64"}[platform.machine()], "os": "linux"}

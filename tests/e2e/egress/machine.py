@@ -13,7 +13,7 @@ from pathlib import Path
 from moorings_core import patience
 from moorings_core.kernel import namespaces
 from moorings_testing import builders
-from tests.installed import ROOT, SYSTEM_PATH
+from tests.support.installed import ROOT, SYSTEM_PATH
 
 LAN_ADDRESS = "192.168.1.20"
 ROUTER = "192.168.1.1"

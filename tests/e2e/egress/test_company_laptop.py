@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.installed import install_wheel
+from tests.support.installed import install_wheel
 
 from . import images
 from .machine import DENY_INCOMING, DOCKER_AND_TAILSCALE, new_machine

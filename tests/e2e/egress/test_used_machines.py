@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.installed import ROOT
+from tests.support.installed import ROOT
 
 from . import images
 from .machine import DOCKER_AND_TAILSCALE, LAN_ADDRESS, ROUTER

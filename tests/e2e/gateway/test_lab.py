@@ -11,7 +11,7 @@ from moorings_labs import layout
 from moorings_labs.cluster import run
 from moorings_labs.host import leak_check
 from tests.e2e.lab import places
-from tests.json_lines import written_records
+from tests.support.json_lines import written_records
 
 pytestmark = pytest.mark.lab
 FILE = """

@@ -15,7 +15,7 @@ from moorings_core.pki.authority import Authority
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_labs.cluster import CommandFailed, run
 from tests.e2e.lab.pods_support import container, pod, secret
-from tests.old_certificates import aged
+from tests.support.old_certificates import aged
 
 from .hosts import MOORINGS, POD, READY, SERVER, Hosts, start_node
 

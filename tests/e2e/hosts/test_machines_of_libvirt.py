@@ -19,7 +19,7 @@ import pytest
 from moorings_cloud.libvirt.connection import Hypervisors
 from moorings_cloud.libvirt.disks import LibvirtDisks
 from moorings_core.ports.disks import DiskInUse, DiskRequest
-from tests.own_libvirtd import Libvirtd, needed
+from tests.support.own_libvirtd import Libvirtd, needed
 
 pytestmark = [pytest.mark.libvirt, pytest.mark.timeout(1200)]
 IMAGE = Path(__file__).parents[3] / "build" / "node-image"

@@ -15,7 +15,7 @@ from moorings_core.pki.authority import Authority
 from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.pki.validity import validity
 from moorings_labs.cluster import run
-from tests.old_certificates import aged
+from tests.support.old_certificates import aged
 
 from .hosts import MOORINGS, NODE, POD, READY, SERVER, Hosts, start_node
 

@@ -22,7 +22,7 @@ from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.ports.errors import AlreadyExists, ApiError, Expired, ServerTimeout
 from moorings_labs.cluster import run
 from moorings_testing import until
-from tests.etcd_process import program
+from tests.support.etcd_process import program
 
 from .hosts import CLUSTER, MOORINGS, NODE, READY, SERVER, Hosts, start_node
 

@@ -5,7 +5,7 @@ import ssl
 import subprocess
 from pathlib import Path
 
-from tests.installed import ROOT, SYSTEM_PATH
+from tests.support.installed import ROOT, SYSTEM_PATH
 
 # pivot_root, because entering a node's mount namespace would leave a mere chroot.
 ENTER = """

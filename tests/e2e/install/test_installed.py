@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from moorings_labs.pytest_plugin import Watchdog
-from tests.installed import ROOT, SYSTEM_PATH, install_wheel, user_environment
+from tests.support.installed import ROOT, SYSTEM_PATH, install_wheel, user_environment
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
 PLATFORM_MODULES = ["errno", "fcntl", "mmap", "os", "resource", "select", "signal", "socket", "termios", "time"]

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from tests import installed
+from tests.support import installed
 
 pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.timeout(900)]
 CALLS = {

@@ -4,8 +4,8 @@ import subprocess
 
 import pytest
 
-from tests import installed, my_app_images
-from tests.tutorial_pages import FOLDER, matches, outputs_of, script_of, steps_of
+from tests.support import installed, my_app_images
+from tests.support.tutorial_pages import FOLDER, matches, outputs_of, script_of, steps_of
 
 SECONDS = 1200
 pytestmark = [pytest.mark.lab, pytest.mark.slow, pytest.mark.long, pytest.mark.full_setup, pytest.mark.timeout(SECONDS + 600)]

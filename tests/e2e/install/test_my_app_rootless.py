@@ -6,8 +6,8 @@ import sys
 import pytest
 
 from moorings_labs.cluster import run
-from tests import installed, my_app_images
 from tests.e2e.rootless.user import HOME, temporary_user
+from tests.support import installed, my_app_images
 
 pytestmark = [pytest.mark.lab, pytest.mark.slow, pytest.mark.long, pytest.mark.full_setup, pytest.mark.timeout(1500)]
 

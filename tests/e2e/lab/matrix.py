@@ -8,7 +8,7 @@ from dataclasses import dataclass
 import pytest
 
 from moorings_labs.cluster import Cluster
-from tests.traffic import ask_tcp, ask_udp
+from tests.support.traffic import ask_tcp, ask_udp
 
 from . import places
 from .places import Place

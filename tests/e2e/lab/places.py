@@ -21,7 +21,7 @@ from moorings_labs.cluster import Cluster
 from moorings_labs.lab import find_lab
 from moorings_labs.layout import Layout
 from moorings_labs.node import node_processes
-from tests.traffic import Echo
+from tests.support.traffic import Echo
 
 numbers = itertools.count()
 FIRST_OUTSIDE, OUTSIDES = 241, 12

@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 from moorings_labs import layout
-from tests.json_lines import written_records
+from tests.support.json_lines import written_records
 
 from .pods_support import sleeping_pod
 

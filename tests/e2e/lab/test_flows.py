@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 from moorings_labs.cluster import run
-from tests.json_lines import written_records
+from tests.support.json_lines import written_records
 
 from . import places
 from .test_policy import ALLOW, DENY, SERVICE, fetches

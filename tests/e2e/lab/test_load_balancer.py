@@ -9,7 +9,7 @@ from collections.abc import Iterator
 import pytest
 
 from moorings_core.kernel.namespaces import call_in
-from tests.traffic import ask_tcp
+from tests.support.traffic import ask_tcp
 
 from . import places
 

@@ -16,7 +16,7 @@ from moorings_labs.cluster import run
 from moorings_labs.image.image_archive import Image, write_archive
 from moorings_labs.pytest_plugin import MOORINGS, temporary_lab
 from moorings_testing.builders import deployment
-from tests import registry
+from tests.support import registry
 
 from . import places
 from .pods_support import IMAGE, container, pod, room

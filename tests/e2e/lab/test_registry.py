@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests import registry
+from tests.support import registry
 
 from .pods_support import IMAGE as DEMO
 from .pods_support import container, pod, room

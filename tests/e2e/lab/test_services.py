@@ -6,7 +6,7 @@ import os
 
 import pytest
 
-from tests.traffic import ask_tcp, ask_udp
+from tests.support.traffic import ask_tcp, ask_udp
 
 from . import places
 from .load_parts import TCP_SECONDS, pages, queries, stream

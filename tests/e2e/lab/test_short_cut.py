@@ -11,7 +11,7 @@ from moorings_labs import endpoints
 from moorings_labs.lab import find_lab
 from moorings_labs.tracing import sockets
 from tests.e2e.lab import places
-from tests.forwarding import forwarded_packets
+from tests.support.forwarding import forwarded_packets
 
 from .echoes import PODS
 

@@ -6,7 +6,7 @@ import pytest
 
 from moorings_core.kernel.namespaces import call_in
 from moorings_labs.cluster import CommandFailed
-from tests.traffic import ask_tcp
+from tests.support.traffic import ask_tcp
 
 from . import matrix, places
 from .load_parts import bulk, connections, datagrams, pages, queries, stream

@@ -8,7 +8,7 @@ import os
 import pytest
 import yaml
 
-from tests.packages import install
+from tests.support.packages import install
 
 from .writers import Writers
 

@@ -10,7 +10,7 @@ import pytest
 from moorings_labs.pytest_plugin import MOORINGS
 from moorings_testing import volume
 from tests.e2e.lab.test_storage import claim, pod
-from tests.loop_filesystems import loop_device
+from tests.support.loop_filesystems import loop_device
 from tests.unit.volumes.move_scenes import on_node
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(240)]

@@ -6,7 +6,7 @@ import pytest
 
 from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.lab.places import web
-from tests.traffic import Echo
+from tests.support.traffic import Echo
 
 from .instrument_lab import CLUSTER, OBJECTS, endpoint
 

@@ -19,7 +19,7 @@ from moorings_labs.cluster import run
 from moorings_labs.instruments.captures import files
 from moorings_labs.instruments.errors import IncompleteMeasurement, InstrumentError, InstrumentTimeout
 from tests.e2e.lab.places import web
-from tests.traffic import ask_tcp
+from tests.support.traffic import ask_tcp
 
 from .instrument_lab import VXLAN_PORT, endpoint, is_running, python, stopped, verb
 

@@ -18,7 +18,7 @@ from moorings_labs.lab import LabError
 from moorings_labs.node.container_exec import NotStarted
 from moorings_labs.outcomes import CommandTimeout, LabWarning
 from moorings_labs.pytest_plugin import MOORINGS, temporary_lab
-from tests import oci_directory
+from tests.support import oci_directory
 
 pytestmark = [pytest.mark.lab, pytest.mark.slow, pytest.mark.timeout(400)]
 CLUSTER = """

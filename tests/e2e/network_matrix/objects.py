@@ -2,7 +2,7 @@
 
 from moorings_core.component_helpers.probe_pods import LAB_IMAGE
 from moorings_testing import builders
-from tests.policy_objects import cluster_policy, rule
+from tests.support.policy_objects import cluster_policy, rule
 
 from .model import DIMENSIONS, ENDPOINTS, NEAR, POLICIES
 

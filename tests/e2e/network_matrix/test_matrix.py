@@ -10,7 +10,7 @@ from moorings_labs.cluster import WaitTimeout
 from moorings_labs.tracing import through_gateway, tracer
 from moorings_labs.tracing.packets import with_port
 from tests.e2e.lab.test_flows import flows_in, watching
-from tests.forwarding import forwarded_packets
+from tests.support.forwarding import forwarded_packets
 
 from . import objects
 from .model import ANY_NODE, FAR, FAR_NODE_PORT, GATEWAY, NEAR, OUTSIDER, POD, guarantee, legs

@@ -18,7 +18,7 @@ from moorings_core.kernel import bpf
 from moorings_core.kernel.namespaces import call_in
 from moorings_proxy.ebpf.compiler import missing
 from moorings_testing import netlab
-from tests.token_kubeconfig import KUBECONFIG
+from tests.support.token_kubeconfig import KUBECONFIG
 
 pytestmark = pytest.mark.netns
 PORT, VIP, TOKEN = 6443, "10.96.0.20", "administrator"

@@ -4,7 +4,7 @@ import sys
 
 import pytest
 
-from tests.dry_runs import plan_of
+from tests.support.dry_runs import plan_of
 
 from .notebooks import note, notebook, notes
 from .sites import PATIENCE, REPOSITORY, Site, shipped_file

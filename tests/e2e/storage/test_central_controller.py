@@ -1,4 +1,4 @@
-"""Disks whose controller runs in the server, with the agents of two zones on one API. The cloud is the double `tests.file_disks`."""
+"""Disks whose controller runs in the server, with the agents of two zones on one API. The cloud is `tests.support.file_disks`."""
 
 import asyncio
 import json

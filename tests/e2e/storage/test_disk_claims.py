@@ -1,4 +1,4 @@
-"""Claims for disks of a cloud, by the agents of two nodes on one API: the cloud is the double `tests.file_disks`."""
+"""Claims for disks of a cloud, by the agents of two nodes on one API: the cloud is the double `tests.support.file_disks`."""
 
 from __future__ import annotations
 

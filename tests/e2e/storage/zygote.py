@@ -21,8 +21,8 @@ from pathlib import Path
 from typing import Any
 
 from moorings_core.kernel import namespaces
-from tests import file_disks
-from tests.packages import importable, install
+from tests.support import file_disks
+from tests.support.packages import importable, install
 
 CLONE_NEWTIME = 0x80
 _running: list[subprocess.Popen[str]] = []
@@ -57,7 +57,7 @@ def _end() -> None:
 
 
 def _serve() -> None:
-    """Answer until there are no more questions; the package of `tests.file_disks` is installed meanwhile."""
+    """Answer until there are no more questions; the package of `tests.support.file_disks` is installed meanwhile."""
     with tempfile.TemporaryDirectory() as site:
         install(Path(site), "file_disks", inspect.getsource(file_disks), file_disks.ENTRY_POINTS)
         with importable(Path(site)):

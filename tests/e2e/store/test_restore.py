@@ -8,7 +8,7 @@ from moorings_core.ports.store import Page, Record
 from moorings_core.store import backup
 from moorings_core.store.etcd.store import EtcdStore
 from moorings_core.store.verification import verified_archive
-from tests.etcd_process import Etcd
+from tests.support.etcd_process import Etcd
 
 from .conftest import config_map
 from .test_stores import moorings

@@ -16,7 +16,7 @@ from moorings_core import patience
 from moorings_core.pki.authority import Authority
 from moorings_core.ports.store import PutRecord, StoreUnavailable
 from moorings_core.store.etcd.store import EtcdStore
-from tests.etcd_process import program
+from tests.support.etcd_process import program
 
 ADDRESSES = ["127.0.0.1", "127.0.0.2", "127.0.0.3"]
 GROUP = 20_000

@@ -18,7 +18,7 @@ from tests.e2e.access.test_backend_swaps import MANIFESTS
 from tests.e2e.check.running import check, not_ok
 from tests.e2e.lab import places
 from tests.e2e.lab.load_parts import bulk
-from tests.traffic import ask_tcp
+from tests.support.traffic import ask_tcp
 
 from .freezing import frozen
 from .network_lab import PINGS, NetworkLab, inside

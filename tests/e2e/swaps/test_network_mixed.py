@@ -7,7 +7,7 @@ import pytest
 
 from moorings_core.swaps.requests import SwapRefused
 from tests.e2e.lab import places
-from tests.traffic import ask_tcp
+from tests.support.traffic import ask_tcp
 from tests.upgrades import linked_lab, release
 
 from .network_lab import PINGS, NetworkLab

@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from moorings_testing import claim, config_map, deployment, pod
-from tests.picky_pod import PICKY_POD
+from tests.support.picky_pod import PICKY_POD
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
 IMAGE = "moorings.dev/busybox:1"

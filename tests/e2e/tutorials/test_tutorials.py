@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from moorings_labs.pytest_plugin import Watchdog
-from tests.tutorial_pages import FOLDER, matches, outputs_of, script_of, steps_of
+from tests.support.tutorial_pages import FOLDER, matches, outputs_of, script_of, steps_of
 
 SECONDS = 1500
 LAB_IN_PAGES = r"\btour\b"

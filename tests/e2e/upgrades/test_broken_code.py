@@ -8,7 +8,7 @@ import pytest
 from moorings_labs import layout, pytest_plugin
 from moorings_labs.cluster import Cluster, run
 from moorings_labs.node import node_processes
-from tests.installed import install_wheel
+from tests.support.installed import install_wheel
 
 pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.timeout(600)]
 THREE_SERVERS = """

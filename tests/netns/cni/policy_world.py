@@ -11,8 +11,8 @@ from contextlib import ExitStack
 from typing import NamedTuple
 
 from cni_support import Fabric, Pod, until
-from tests.policy_objects import cluster_policy
-from tests.traffic import Echo
+from tests.support.policy_objects import cluster_policy
+from tests.support.traffic import Echo
 
 from moorings_cni.network_policy.cluster_model import CLUSTER_POLICIES, cluster_policy_of
 from moorings_cni.network_policy.model import pod_of, policy_of

@@ -8,7 +8,7 @@ from itertools import product
 
 import pytest
 from cni_support import sh
-from tests.traffic import Echo, ask_tcp, ask_udp
+from tests.support.traffic import Echo, ask_tcp, ask_udp
 
 from moorings_cni import nat_rules, uplink, veth
 from moorings_cni.masquerade import Masquerade

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 from cni_support import Fabric, sh, until
-from tests.traffic import Echo, ask_tcp, ask_udp
+from tests.support.traffic import Echo, ask_tcp, ask_udp
 
 from moorings_cni import bgp
 from moorings_cni.transports.routed import Routed, learned

@@ -2,7 +2,7 @@
 
 import pytest
 from cni_support import until
-from tests.traffic import Echo, ask_tcp
+from tests.support.traffic import Echo, ask_tcp
 
 from moorings_core.client.resources import CONFIG_MAPS, NODES
 from moorings_core.ports.network import CLAIMS, RANGES

@@ -6,8 +6,8 @@ import subprocess
 import pytest
 from cni_support import sh, until
 from policy_world import LONG, World
-from tests.policy_objects import ALL, namespaces, rule, tcp
-from tests.traffic import Echo, ask_tcp, ask_udp
+from tests.support.policy_objects import ALL, namespaces, rule, tcp
+from tests.support.traffic import Echo, ask_tcp, ask_udp
 
 from moorings_cni.network_policy.cluster_model import CLUSTER_POLICIES
 from moorings_core import problems

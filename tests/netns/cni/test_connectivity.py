@@ -5,7 +5,7 @@ import socket
 
 import pytest
 from cni_support import sh, until
-from tests.traffic import Echo, ask_tcp, ask_udp
+from tests.support.traffic import Echo, ask_tcp, ask_udp
 
 from moorings_core.client.resources import NODES
 from moorings_core.kernel import sysctl

@@ -12,8 +12,8 @@ import pytest
 from cni_support import sh, until
 from policy_world import LONG, World
 from test_flow_log import flows, watching
-from tests.policy_objects import namespaces, rule, tcp
-from tests.traffic import Echo
+from tests.support.policy_objects import namespaces, rule, tcp
+from tests.support.traffic import Echo
 
 from moorings_cni.network_policy import domain_admission
 from moorings_cni.network_policy.cluster_model import CLUSTER_POLICIES

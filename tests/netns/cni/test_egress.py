@@ -10,7 +10,7 @@ from contextlib import ExitStack, closing, suppress
 
 import pytest
 from cni_support import sh, until
-from tests.traffic import Echo, ask_tcp, ask_udp
+from tests.support.traffic import Echo, ask_tcp, ask_udp
 
 from moorings_cloud import metal
 from moorings_cloud.metal.egress import RECHECK_SECONDS

@@ -7,7 +7,7 @@ from contextlib import suppress
 
 import pytest
 from cni_support import Pod, sh, until
-from tests.traffic import Echo, ask_tcp
+from tests.support.traffic import Echo, ask_tcp
 
 from moorings_core import patience
 from moorings_core.client.resources import NODES

@@ -9,8 +9,8 @@ from contextlib import closing, contextmanager
 import pytest
 from cni_support import until
 from policy_world import World
-from tests.policy_objects import ALL, cluster_policy, namespaces, rule
-from tests.traffic import Echo, ask_tcp, ask_udp
+from tests.support.policy_objects import ALL, cluster_policy, namespaces, rule
+from tests.support.traffic import Echo, ask_tcp, ask_udp
 
 from moorings_cni import flow_rules
 from moorings_cni.flows import flow_log

@@ -15,8 +15,8 @@ import pytest
 from cni_support import until
 from policy_world import LONG, SHORT, World
 from tests.contracts.gateway.world import _processes
-from tests.policy_objects import ALL, namespaces, rule
-from tests.traffic import Echo, ask_tcp, ask_udp
+from tests.support.policy_objects import ALL, namespaces, rule
+from tests.support.traffic import Echo, ask_tcp, ask_udp
 
 from moorings_cni import gateway_address
 from moorings_cni.network_policy.nftables_enforcer import PolicyEnforcer

@@ -4,7 +4,7 @@ import copy
 
 import pytest
 from cni_support import until
-from tests.traffic import Echo, ask_tcp
+from tests.support.traffic import Echo, ask_tcp
 
 from moorings_core.client.resources import EVENTS, NODES
 from moorings_core.ports.network import ACCEPTS, ERROR, SENDS, VTEP_MAC

@@ -9,7 +9,7 @@ from contextlib import suppress
 
 import pytest
 from cni_support import sh, until
-from tests.traffic import Echo, ask_udp
+from tests.support.traffic import Echo, ask_udp
 
 from moorings_cni.masquerade import Masquerade
 from moorings_cni.nat_rules import zones_of

@@ -8,7 +8,7 @@ import subprocess
 import pytest
 from cni_support import until
 from policy_world import LONG, World
-from tests.traffic import Echo, ask_tcp, ask_udp
+from tests.support.traffic import Echo, ask_tcp, ask_udp
 
 from moorings_cni.network_policy.nftables_enforcer import PolicyEnforcer
 from moorings_core.client.resources import NETWORK_POLICIES, PODS

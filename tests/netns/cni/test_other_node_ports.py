@@ -6,7 +6,7 @@ from contextlib import closing
 import pytest
 from cni_support import sh
 from service_world import ADDRESSES, FAR, LONG, NODE, NODE_PORT, PROXIES, VIPS, world_with
-from tests.traffic import Echo, ask_tcp
+from tests.support.traffic import Echo, ask_tcp
 
 from moorings_core.kernel.conntrack import Conntrack
 from moorings_core.kernel.namespaces import call_in

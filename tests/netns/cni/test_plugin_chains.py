@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 from cni_support import sh, until
-from tests.traffic import Echo, ask_tcp
+from tests.support.traffic import Echo, ask_tcp
 
 pytestmark = pytest.mark.netns
 TOOL = shutil.which("cnitool", path=os.environ.get("PATH", "") + os.pathsep + os.path.expanduser("~/go/bin"))

@@ -5,7 +5,7 @@ from contextlib import closing, contextmanager
 
 import pytest
 from cni_support import sh, until
-from tests.traffic import Echo, ask_tcp, ask_udp
+from tests.support.traffic import Echo, ask_tcp, ask_udp
 
 from moorings_core.kernel import sysctl
 from moorings_core.kernel.namespaces import call_in

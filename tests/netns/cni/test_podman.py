@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 from cni_support import counter, sh, until
-from tests.static_busybox import static_busybox
+from tests.support.static_busybox import static_busybox
 
 pytestmark = pytest.mark.netns
 TREE = Path(__file__).parents[3] / "build" / "podman"

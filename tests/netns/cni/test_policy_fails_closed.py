@@ -3,7 +3,7 @@
 import pytest
 from cni_support import until
 from policy_world import World
-from tests.traffic import ask_tcp
+from tests.support.traffic import ask_tcp
 
 from moorings_cni.network_policy import static_rules
 from moorings_core import problems

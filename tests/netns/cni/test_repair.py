@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 from cni_support import sh, until
-from tests.traffic import Echo, ask_tcp, ask_udp
+from tests.support.traffic import Echo, ask_tcp, ask_udp
 
 from moorings_cni import component
 from moorings_core.client.resources import NODES

@@ -11,7 +11,7 @@ from random import randbytes
 
 import pytest
 from cni_support import sh, until
-from tests.forwarding import forwarded_packets
+from tests.support.forwarding import forwarded_packets
 
 from moorings_cni.flows.kernel_tap import KernelTap
 from moorings_cni.network_policy import static_rules

@@ -6,7 +6,7 @@ from contextlib import ExitStack, closing
 
 import pytest
 from cni_support import sh, until
-from tests.traffic import Echo, ask_tcp
+from tests.support.traffic import Echo, ask_tcp
 
 from moorings_core import problems
 from moorings_core.client.resources import NODES

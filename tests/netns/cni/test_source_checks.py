@@ -2,7 +2,7 @@
 
 import pytest
 from cni_support import until
-from tests.traffic import Echo, ask_tcp, ask_udp
+from tests.support.traffic import Echo, ask_tcp, ask_udp
 
 pytestmark = pytest.mark.netns
 

@@ -13,8 +13,8 @@ import pytest
 from click.testing import CliRunner
 from cni_support import counter, sh, until
 from tests.differential import peers
-from tests.token_kubeconfig import KUBECONFIG
-from tests.traffic import Echo, ask_tcp
+from tests.support.token_kubeconfig import KUBECONFIG
+from tests.support.traffic import Echo, ask_tcp
 
 from moorings_cni.cli import cni
 from moorings_core.kernel.namespaces import call_in

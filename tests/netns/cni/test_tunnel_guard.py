@@ -5,7 +5,7 @@ import socket
 
 import pytest
 from cni_support import until
-from tests.traffic import Echo, ask_tcp
+from tests.support.traffic import Echo, ask_tcp
 
 from moorings_cni.transports.vxlan import vtep_mac
 from moorings_core.client.resources import NODES

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 from cni_support import sh, until
-from tests.traffic import Echo, ask_tcp
+from tests.support.traffic import Echo, ask_tcp
 
 from moorings_cni import firewall_watch, forward_chain
 from moorings_core import problems

@@ -3,7 +3,7 @@
 from contextlib import closing
 
 import pytest
-from tests.traffic import Echo, ask_tcp
+from tests.support.traffic import Echo, ask_tcp
 
 pytestmark = pytest.mark.netns
 

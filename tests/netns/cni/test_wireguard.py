@@ -11,7 +11,7 @@ from functools import partial
 import pytest
 from cni_support import sh, until
 from test_exchange import Pinger, Stream
-from tests.traffic import Echo, ask_tcp, ask_udp
+from tests.support.traffic import Echo, ask_tcp, ask_udp
 from wireguard_world import SECRET, Wire, World, addresses, answers, daemons_of, kill_daemon, link_of, pod_addresses
 
 from moorings_cni import cleanup, wireguard_links

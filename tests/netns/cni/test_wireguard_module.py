@@ -7,7 +7,7 @@ from functools import partial
 
 import pytest
 from cni_support import until
-from tests.traffic import Echo
+from tests.support.traffic import Echo
 from wireguard_world import PORT, SERVICES, TO_NODE, Wire, answers
 
 from moorings_cni import nat_rules, uplink, veth, wireguard_links

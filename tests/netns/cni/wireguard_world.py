@@ -11,7 +11,7 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 
 from cni_support import sh, until
-from tests.traffic import Echo, ask_udp
+from tests.support.traffic import Echo, ask_udp
 
 from moorings_cni import wireguard_links
 from moorings_core.client.resources import NODES

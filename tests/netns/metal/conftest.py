@@ -1,7 +1,7 @@
 """Nodes on one switch."""
 
 import pytest
-from tests import bare_metal
+from tests.support import bare_metal
 
 
 @pytest.fixture

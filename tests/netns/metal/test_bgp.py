@@ -10,7 +10,7 @@ import time
 from collections import Counter
 
 import pytest
-from tests.bare_metal_cluster import Routers, cluster, configure
+from tests.support.bare_metal_cluster import Routers, cluster, configure
 
 from moorings_cloud.metal.metallb import definitions as metallb
 from moorings_cloud.metal.pools import parse_pools

@@ -5,7 +5,7 @@ import signal
 import time
 
 import pytest
-from tests.bare_metal import ADDRESS, ADDRESS6, IGNORES_ANNOUNCEMENTS, Speakers, WhoHas
+from tests.support.bare_metal import ADDRESS, ADDRESS6, IGNORES_ANNOUNCEMENTS, Speakers, WhoHas
 
 from moorings_cloud.metal.ownership import BEAT
 

@@ -9,7 +9,7 @@ from contextlib import asynccontextmanager, closing
 from functools import partial
 
 import pytest
-from tests.bare_metal_cluster import Node, cluster
+from tests.support.bare_metal_cluster import Node, cluster
 
 from moorings_cloud.metal import closed_flows, reopening_guard
 from moorings_cloud.metal.lease_cleaner import NAMESPACE

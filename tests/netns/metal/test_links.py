@@ -3,7 +3,7 @@
 import asyncio
 
 import pytest
-from tests.bare_metal_cluster import cluster, configure
+from tests.support.bare_metal_cluster import cluster, configure
 
 from moorings_cloud.metal import links
 from moorings_cloud.metal.metallb.definitions import L2_ADVERTISEMENTS, NAMESPACE, POOLS

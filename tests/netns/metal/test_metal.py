@@ -4,7 +4,7 @@ import asyncio
 import contextlib
 
 import pytest
-from tests.bare_metal_cluster import POOLS, READY, cluster, load_balancer
+from tests.support.bare_metal_cluster import POOLS, READY, cluster, load_balancer
 
 from moorings_cloud.metal.controller import MetalController
 from moorings_cloud.metal.layer2 import Layer2

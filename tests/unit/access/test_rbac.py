@@ -17,7 +17,7 @@ from moorings_core.api.admission.write_guards import WriteGuards
 from moorings_core.api.requests.context import User
 from moorings_core.api.requests.request_info import RequestInfo
 from moorings_core.ports.errors import Forbidden
-from tests.examples import examples
+from tests.support.examples import examples
 
 from .world import RBAC, World, ask, obj
 

@@ -3,7 +3,7 @@
 import asyncio
 from datetime import timedelta
 
-from tests.old_certificates import aged
+from tests.support.old_certificates import aged
 
 from moorings_core import problems
 from moorings_core.agent.certificate_rotation import CertificateRotation

@@ -8,7 +8,7 @@ import sys
 from contextlib import aclosing, asynccontextmanager, suppress
 
 import pytest
-from tests.packages import importable, install
+from tests.support.packages import importable, install
 
 from moorings_core.api.config_passwords import secret_of
 from moorings_core.client.cloud_view import ADDRESSES, ingress_of

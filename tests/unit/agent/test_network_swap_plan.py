@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 
 from hypothesis import given
 from hypothesis import strategies as st
-from tests.examples import examples
+from tests.support.examples import examples
 
 from moorings_core.pod_network.announcements import NodeView, SwapStep, SwapTarget, TransportState, next_step, swap_target, view_of
 

@@ -11,7 +11,7 @@ from moorings_core.api.cache.watch_cache import WatchCache
 from moorings_core.ports.objects import Key
 from moorings_core.ports.store import PutRecord
 from moorings_core.store.memory import MemoryStore
-from tests.examples import examples
+from tests.support.examples import examples
 
 NAMES = st.sampled_from("ab")
 VALUES = st.recursive(NAMES | st.none(), lambda inner: st.lists(inner, max_size=2) | st.dictionaries(NAMES, inner), max_leaves=6)

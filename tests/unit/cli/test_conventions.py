@@ -8,8 +8,8 @@ from pathlib import Path
 import click
 import pytest
 from click.testing import CliRunner
-from tests.dry_runs import ELSEWHERE, OF_A_LAB, OF_A_SERVER, plan_of
-from tests.server_data import make_data
+from tests.support.dry_runs import ELSEWHERE, OF_A_LAB, OF_A_SERVER, plan_of
+from tests.support.server_data import make_data
 
 from moorings_core import cli
 from moorings_core.pki.authority import Authority

@@ -3,7 +3,7 @@
 import json
 
 from click.testing import CliRunner
-from tests.dry_runs import plan_of
+from tests.support.dry_runs import plan_of
 
 from moorings_cni import cli
 from moorings_cni.network_policy import trace

@@ -8,8 +8,8 @@ from contextlib import asynccontextmanager
 
 import pytest
 from click.testing import CliRunner
-from tests.dry_runs import plan_of
-from tests.token_kubeconfig import KUBECONFIG
+from tests.support.dry_runs import plan_of
+from tests.support.token_kubeconfig import KUBECONFIG
 
 from moorings_cloud.cli import cloud as command
 from moorings_cloud.cli import session, verbs

@@ -8,7 +8,7 @@ import time
 from contextlib import asynccontextmanager, suppress
 
 import pytest
-from tests.packages import importable, install
+from tests.support.packages import importable, install
 
 from moorings_cloud.controller.services import FINALIZER
 from moorings_cloud.engine.errors import QuotaExceeded

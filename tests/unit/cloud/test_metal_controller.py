@@ -7,7 +7,7 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from tests.bare_metal_cluster import configure
+from tests.support.bare_metal_cluster import configure
 
 import moorings_cloud.metal
 from moorings_cloud.metal.controller import MetalController

@@ -4,7 +4,7 @@ import asyncio
 import base64
 
 import pytest
-from tests.bare_metal_cluster import configure
+from tests.support.bare_metal_cluster import configure
 
 from moorings_cloud.metal.controller import MetalController
 from moorings_cloud.metal.metallb.definitions import NAMESPACE, PEERS

@@ -18,7 +18,7 @@ from moorings_core.operations.clusters.errors import Refused
 from moorings_core.ports.findings import Finding
 from moorings_core.terminal.signals import Interruptions
 from moorings_labs.bundled.cluster_files import by_name
-from tests.transcripts import Transcript
+from tests.support.transcripts import Transcript
 
 pytestmark = pytest.mark.slow
 

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 sys.path.insert(0, str(Path(__file__).parent))
 
 from policy_support import NAMES, NAMESPACES, OUTSIDE, PORTS, Kernel, address, parsed, pod, policy, wire_up
-from tests.examples import examples
+from tests.support.examples import examples
 from tests.unit.scheduler.steps import steps as instructions
 
 from moorings_cni.network_policy import ip_blocks, model, static_rules

@@ -8,7 +8,7 @@ from ipaddress import ip_interface, ip_network
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from tests.examples import examples
+from tests.support.examples import examples
 from tests.unit.scheme.objects import resource
 
 from moorings_cni import nat_rules

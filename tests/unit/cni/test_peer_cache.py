@@ -7,7 +7,7 @@ import asyncio
 import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
-from tests.examples import examples
+from tests.support.examples import examples
 
 from moorings_cni.transports.vxlan import Vxlan
 from moorings_core.pod_network.announcements import Announcements, FirstLiveNode, TransportState, joined, next_step, view_of

@@ -10,7 +10,7 @@ import pytest
 sys.path.insert(0, str(Path(__file__).parent))
 
 from policy_support import NAMES, NAMESPACES, Kernel, address, parsed, wire_up
-from tests.policy_objects import ALL, cluster_policy, namespaces, rule, tcp
+from tests.support.policy_objects import ALL, cluster_policy, namespaces, rule, tcp
 
 from moorings_cni.network_policy import cluster_elements, static_rules
 from moorings_cni.network_policy.cluster_model import CLUSTER_POLICIES, VERSIONS, cluster_policy_of, node_of

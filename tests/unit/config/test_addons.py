@@ -3,7 +3,7 @@
 import asyncio
 
 import pytest
-from tests.packages import importable, install, install_example_addon
+from tests.support.packages import importable, install, install_example_addon
 
 from moorings_core.config import ConfigError, load_text
 from moorings_core.config.addons import Addon, on_nodes, run_addon, with_own_user

@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from tests.packages import EXTENDING, importable, install
+from tests.support.packages import EXTENDING, importable, install
 from tests.unit.clusters.hosts import CLEAN, host
 
 from moorings_core.config import ConfigError, backends, load_text

@@ -4,7 +4,7 @@ import asyncio
 from pathlib import Path
 
 import pytest
-from tests.packages import importable, install
+from tests.support.packages import importable, install
 
 from moorings_cni.backend import Backend
 from moorings_cni.component import CniComponent

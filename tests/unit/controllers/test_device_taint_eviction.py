@@ -4,7 +4,7 @@ import pytest
 
 from moorings_core.client.resources import DEVICE_TAINT_RULES, PODS, RESOURCE_SLICES
 from moorings_core.controllers.devices import DeviceTaintEvictionController
-from tests.unit.device_claims import DRIVER, allocated_claim, claiming_pod, device_object, resource_slice
+from tests.support.device_claims import DRIVER, allocated_claim, claiming_pod, device_object, resource_slice
 
 from .stepped import Stepped
 

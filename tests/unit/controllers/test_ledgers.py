@@ -34,7 +34,7 @@ from moorings_core.controllers.statefulset import StatefulSetController
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.objects import is_deleting
 from moorings_core.scheme.kinds import built_in
-from tests.examples import examples
+from tests.support.examples import examples
 
 from .simulator import Api, Kubelet, World, at_once, merge, unavailable
 from .test_daemonset import Nodes, daemon

@@ -12,7 +12,7 @@ from moorings_core.controllers.volumes import volume_controllers
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError
 from moorings_core.volumes.controllers.registry import move_and_backup_controllers
-from tests.unit.odd_objects import OddObjects
+from tests.support.odd_objects import OddObjects
 
 from .simulator import Silent
 

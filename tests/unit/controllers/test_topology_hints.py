@@ -11,7 +11,7 @@ from moorings_core.controllers import topology_hints
 from moorings_core.controllers.endpointslice import EndpointSliceController
 from moorings_core.controllers.topology_hints import HintsNotPossible, Piece, allocations, distribute, shares
 from moorings_testing import pod
-from tests.examples import examples
+from tests.support.examples import examples
 
 from .simulator import Api, World
 

@@ -12,7 +12,7 @@ from moorings_core.operations.report.scrubber import Scrubber
 from moorings_core.pki.authority import Authority
 from moorings_core.pki.join_token import JoinToken
 from moorings_core.ports.errors import MooringsError
-from tests.report_archive import files_of
+from tests.support.report_archive import files_of
 
 
 def written(report, directory):

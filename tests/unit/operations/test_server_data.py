@@ -20,7 +20,7 @@ from moorings_core.store.memory import MemoryStore
 from moorings_core.store.sqlite import SqliteStore
 from moorings_core.store.swap import SwappableStore
 from moorings_core.store.verification import BadCopy
-from tests.server_data import make_data
+from tests.support.server_data import make_data
 
 
 def moorings(words):

@@ -9,7 +9,7 @@ from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.gateway import NAMESPACE, SERVED_PORTS
 from moorings_core.release import THIRD_VERSION, VERSION
 from moorings_testing.api import in_memory_api
-from tests.policy_objects import ALL, cluster_policy, rule, tcp
+from tests.support.policy_objects import ALL, cluster_policy, rule, tcp
 
 
 def made(kind, spec, api="v1", namespace="default", **metadata):

@@ -8,7 +8,7 @@ import pytest
 from cryptography import x509
 from hypothesis import given
 from hypothesis import strategies as st
-from tests.old_certificates import aged
+from tests.support.old_certificates import aged
 
 from moorings_core import atomic_files
 from moorings_core.client.resources import CERTIFICATE_SIGNING_REQUESTS

@@ -7,7 +7,7 @@ from unittest.mock import patch
 
 import pytest
 from hypothesis import example, given
-from tests.examples import examples
+from tests.support.examples import examples
 from tests.unit.proxy.large_services import PLACE, PORTS, SERVICES, piece, service, slice_changes
 
 from moorings_core.kernel.nftables import wire

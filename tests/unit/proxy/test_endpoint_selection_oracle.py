@@ -6,7 +6,7 @@ import ipaddress
 
 from hypothesis import given
 from hypothesis import strategies as st
-from tests.examples import examples
+from tests.support.examples import examples
 
 from moorings_core.ports.proxy import Endpoint, ServiceEntry
 from moorings_proxy.endpoint_selection import NodeTopology, service_entry, trim_service, trim_slice

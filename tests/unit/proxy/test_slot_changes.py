@@ -10,7 +10,7 @@ from unittest.mock import patch
 import pytest
 from hypothesis import given
 from tests.bench.growth import no_kernel
-from tests.examples import examples
+from tests.support.examples import examples
 from tests.unit.proxy.large_services import PLACE, PORTS, SERVICES, piece, service, slice_changes
 from tests.unit.proxy.test_ebpf import DictMap, led
 

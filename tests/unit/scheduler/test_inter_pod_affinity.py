@@ -10,7 +10,7 @@ from moorings_core import patience
 from moorings_core.client.resources import NAMESPACES
 from moorings_core.ports.objects import Key
 from moorings_core.scheduler.placement.inter_pod_affinity import AFFINITY_MISMATCH, ANTI_AFFINITY_MISMATCH, EXISTING_ANTI_AFFINITY_MISMATCH
-from tests.examples import examples
+from tests.support.examples import examples
 
 from .objects import World, node, pod
 from .test_preemption_executor import scheduling, until

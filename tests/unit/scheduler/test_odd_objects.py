@@ -10,7 +10,7 @@ from moorings_core import patience
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.scheduler.scheduler import Scheduler
 from moorings_testing import builders
-from tests.unit.odd_objects import OddObjects
+from tests.support.odd_objects import OddObjects
 
 SEED = 1
 HUGE = ("100E", "9E", "8Ei", "1e30")

@@ -15,7 +15,7 @@ from moorings_core.scheduler.placement.schedule_one import NO_PREEMPTION_VICTIMS
 from moorings_core.scheduler.state.pod_info import PodInfo
 from moorings_core.scheduler.state.pod_resources import pod_resources
 from moorings_core.scheduler.volumes.volume_binding import IN_USE
-from tests.examples import examples
+from tests.support.examples import examples
 
 from .objects import World, node, pod
 from .test_scores_against_reference import Dumb, make_node, make_pod, nodes, wishes

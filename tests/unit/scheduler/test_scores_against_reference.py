@@ -13,7 +13,7 @@ from moorings_core.scheduler.placement.equivalence_class import equivalence_clas
 from moorings_core.scheduler.placement.node_filters import filter_node
 from moorings_core.scheduler.placement.schedule_one import score_nodes
 from moorings_core.scheduler.placement.topology_spread import Eligibility
-from tests.examples import examples
+from tests.support.examples import examples
 
 from .objects import World, node, pod
 

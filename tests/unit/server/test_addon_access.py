@@ -4,7 +4,7 @@ import asyncio
 import platform
 
 import pytest
-from tests.packages import importable, install, install_example_addon
+from tests.support.packages import importable, install, install_example_addon
 
 from moorings_core.client.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, CONFIG_MAPS, NODES, SECRETS
 from moorings_core.config import load_text

@@ -4,7 +4,7 @@ import asyncio
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from tests.server_data import make_data
+from tests.support.server_data import make_data
 
 from moorings_core.config import load_text
 from moorings_core.ports.cluster import BackupsConfig

@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from tests.packages import importable, install
+from tests.support.packages import importable, install
 
 from moorings_core import patience
 from moorings_core.client.cluster_passwords import read_passwords

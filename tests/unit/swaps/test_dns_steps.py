@@ -1,7 +1,7 @@
 """What a swap to an external DNS refuses or points out before it changes anything."""
 
 import pytest
-from tests.policy_objects import ALL, cluster_policy, rule
+from tests.support.policy_objects import ALL, cluster_policy, rule
 
 from moorings_core.client.resources import (
     BACKEND_SWAPS,

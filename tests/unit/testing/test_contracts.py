@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.packages import install
+from tests.support.packages import install
 
 pytestmark = pytest.mark.slow
 TEST = """

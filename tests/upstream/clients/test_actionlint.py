@@ -3,7 +3,7 @@
 import pytest
 
 from moorings_labs.cluster import run
-from tests.installed import ROOT
+from tests.support.installed import ROOT
 
 pytestmark = pytest.mark.oracle
 

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests import metrics_server
+from tests.support import metrics_server
 
 pytestmark = pytest.mark.lab
 API_SERVICE = "apiservice/v1beta1.metrics.k8s.io"

@@ -9,7 +9,7 @@ from moorings_core.protos import csi_pb2 as csi
 from moorings_labs.clouds.aws import AwsDouble
 from tests.differential import peers
 from tests.differential.peers import Request
-from tests.token_kubeconfig import KUBECONFIG
+from tests.support.token_kubeconfig import KUBECONFIG
 
 from .aws_programs import CLUSTER, Program, cloud_config, endpoints
 

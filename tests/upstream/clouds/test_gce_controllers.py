@@ -7,7 +7,7 @@ import pytest
 from moorings_labs.clouds.gce import OWNER, GceDouble
 from tests.differential import peers
 from tests.differential.peers import Request
-from tests.token_kubeconfig import KUBECONFIG
+from tests.support.token_kubeconfig import KUBECONFIG
 
 from .gce_programs import Program, cloud_config
 

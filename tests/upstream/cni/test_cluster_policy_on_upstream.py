@@ -14,8 +14,8 @@ from cni_support import Fabric, until
 from moorings_core.kernel.namespaces import call_in
 from tests.conformance_policy.__main__ import CRD
 from tests.differential import peers
-from tests.policy_objects import ALL, cluster_policy, rule
-from tests.traffic import Echo
+from tests.support.policy_objects import ALL, cluster_policy, rule
+from tests.support.traffic import Echo
 from tests.upstream.control_plane.programs import token_kubeconfig
 
 from .test_on_upstream import World, reaches

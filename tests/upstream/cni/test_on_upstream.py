@@ -20,7 +20,7 @@ from moorings_core.kernel.namespaces import call_in
 from moorings_core.pki.authority import Authority
 from tests.differential import peers
 from tests.differential.peers import Request
-from tests.traffic import Echo, ask_tcp, ask_udp
+from tests.support.traffic import Echo, ask_tcp, ask_udp
 from tests.upstream.control_plane.programs import PROGRAMS, UPSTREAM, ControlPlane, Keys, token_kubeconfig
 
 pytestmark = [pytest.mark.netns, pytest.mark.oracle]

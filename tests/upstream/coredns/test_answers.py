@@ -24,7 +24,7 @@ from moorings_proxy.dns.forward import Forwarder
 from moorings_proxy.dns.resolver import Resolver
 from moorings_proxy.dns.service_records import Zone
 from tests.differential import peers
-from tests.token_kubeconfig import KUBECONFIG
+from tests.support.token_kubeconfig import KUBECONFIG
 
 pytestmark = pytest.mark.oracle
 COREDNS = peers.UPSTREAM / "coredns"

@@ -1,4 +1,4 @@
-"""The chart's CSI driver for disks, with upstream's own sidecars; the cloud is the double `tests.file_disks`."""
+"""The chart's CSI driver for disks, with upstream's own sidecars; the cloud is the double `tests.support.file_disks`."""
 
 from __future__ import annotations
 

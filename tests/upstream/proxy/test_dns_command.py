@@ -11,7 +11,7 @@ import pytest
 from moorings_core.kernel.namespaces import call_in
 from moorings_testing import netlab
 from tests.differential import peers
-from tests.token_kubeconfig import KUBECONFIG
+from tests.support.token_kubeconfig import KUBECONFIG
 
 from .test_on_upstream import NODE, World
 

@@ -20,7 +20,7 @@ from moorings_core.kernel.namespaces import call_in
 from moorings_core.pki.authority import Authority
 from moorings_testing import netlab
 from tests.differential import peers
-from tests.token_kubeconfig import KUBECONFIG
+from tests.support.token_kubeconfig import KUBECONFIG
 from tests.upstream.control_plane.programs import PROGRAMS, UPSTREAM, ControlPlane, Keys
 
 pytestmark = [pytest.mark.netns, pytest.mark.oracle]

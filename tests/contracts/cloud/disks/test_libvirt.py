@@ -6,7 +6,7 @@ from __future__ import annotations
 import subprocess
 
 import pytest
-from tests.own_libvirtd import Libvirtd, domain_xml, needed
+from tests.support.own_libvirtd import Libvirtd, domain_xml, needed
 
 from moorings_cloud.libvirt.connection import Hypervisors
 from moorings_cloud.libvirt.disk_names import parse_name

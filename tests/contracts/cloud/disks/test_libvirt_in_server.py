@@ -8,7 +8,7 @@ import time
 from pathlib import Path
 
 import pytest
-from tests.own_libvirtd import Libvirtd, domain_xml, needed
+from tests.support.own_libvirtd import Libvirtd, domain_xml, needed
 
 from moorings_cloud.libvirt import disk_claims
 from moorings_cloud.libvirt.disk_names import parse_name

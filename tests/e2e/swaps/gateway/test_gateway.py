@@ -16,7 +16,7 @@ from moorings_core.swaps.requests import SwapRefused, run_swap
 from moorings_labs.node import node_processes
 from tests.e2e.gateway.test_lab import may_read_fragments
 from tests.e2e.lab import places
-from tests.packages import install
+from tests.support.packages import install
 
 from . import traffic
 

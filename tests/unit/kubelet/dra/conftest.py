@@ -7,7 +7,7 @@ from pathlib import Path
 
 import grpc.aio
 import pytest
-from tests.unit.device_claims import DRIVER
+from tests.support.device_claims import DRIVER
 
 from moorings_core.kubelet.csi.driver_registration import PluginWatcher
 from moorings_core.kubelet.pod_devices import DRA_PLUGIN, PodDevices

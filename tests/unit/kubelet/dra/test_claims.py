@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 import pytest
-from tests.unit.device_claims import DRIVER, allocated_claim, claiming_pod, resource_slice
+from tests.support.device_claims import DRIVER, allocated_claim, claiming_pod, resource_slice
 
 from moorings_core.client.resources import RESOURCE_CLAIMS, RESOURCE_SLICES
 from moorings_core.kubelet.dra import drivers

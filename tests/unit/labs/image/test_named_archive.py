@@ -1,7 +1,7 @@
 """The names under which users' images reach the nodes."""
 
 import pytest
-from tests import oci_directory
+from tests.support import oci_directory
 
 from moorings_core.config import load_text
 from moorings_core.config.lab_manifests import with_absolute_manifests

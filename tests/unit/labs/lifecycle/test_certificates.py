@@ -3,7 +3,7 @@
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from tests.old_certificates import aged
+from tests.support.old_certificates import aged
 
 from moorings_core.config import load_text
 from moorings_core.pki.authority import Authority

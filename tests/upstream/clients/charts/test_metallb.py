@@ -6,7 +6,7 @@ import pytest
 
 from moorings_labs.image.image_archive import Image
 from tests.e2e.lab import places
-from tests.traffic import ask_tcp
+from tests.support.traffic import ask_tcp
 
 pytestmark = [pytest.mark.lab, pytest.mark.charts, pytest.mark.timeout(300)]
 CLASS = "metallb.io/metallb"

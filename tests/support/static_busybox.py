@@ -4,7 +4,7 @@ from pathlib import Path
 
 from moorings_labs.host import busybox
 
-UNPACKED = Path(__file__).parents[1] / "build/bin/busybox"
+UNPACKED = Path(__file__).parents[2] / "build/bin/busybox"
 """Set-up puts it there where the machine's own is dynamic"""
 
 

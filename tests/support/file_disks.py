@@ -1,8 +1,8 @@
 """A double of the port for disks: files on this machine, which appear as loop devices on the machine that they are attached to.
 
-`tests.packages.install` makes a package of this module, so that drivers, labs and agents find it by its name, "files". What it knows is in
-a directory that all processes share. A machine is a word, whose Node has the providerID files:///ZONE/WORD; to delete one is to make the
-file `gone/WORD`.
+`tests.support.packages.install` makes a package of this module, so that drivers, labs and agents find it by its name, "files". What it
+knows is in a directory that all processes share. A machine is a word, whose Node has the providerID files:///ZONE/WORD; to delete one is to
+make the file `gone/WORD`.
 """
 
 from __future__ import annotations

@@ -20,7 +20,7 @@ from moorings_testing import netlab
 ADDRESS, ADDRESS6 = "172.31.0.200", "fd31::c8"
 ETH_P_ARP = 0x0806
 PAUSE = 0.3
-ROOT = Path(__file__).parents[1]
+ROOT = Path(__file__).parents[2]
 IGNORES_ANNOUNCEMENTS = f"""
 table arp filter {{
     chain input {{
@@ -107,7 +107,7 @@ class Speakers:
     """The speakers of nodes, each with an API server of its own, as if it could not ask anybody."""
 
     def __init__(self, where: Segment, *names: str) -> None:
-        command = [sys.executable, "-m", "tests.speaker_process"]
+        command = [sys.executable, "-m", "tests.support.speaker_process"]
         self._processes = {
             name: subprocess.Popen([*command, where.path(name), name, ADDRESS, ADDRESS6], stdout=subprocess.PIPE, text=True, cwd=ROOT)
             for name in names

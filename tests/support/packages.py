@@ -7,7 +7,7 @@ from pathlib import Path
 
 from moorings_core.config import backends
 
-EXTENDING = Path(__file__).parents[1] / "docs/guides/extending.md"
+EXTENDING = Path(__file__).parents[2] / "docs/guides/extending.md"
 
 
 def install(site: Path, name: str, text: str, entry_points: str) -> None:

@@ -14,7 +14,7 @@ import dns.query
 
 from moorings_core import patience
 
-PACKAGE = Path(__file__).parent.parent / "build/bind"
+PACKAGE = Path(__file__).parents[2] / "build/bind"
 """Where set-up unpacks Debian's package"""
 STARTS_WITHIN = 90.0
 CONFIGURATION = """

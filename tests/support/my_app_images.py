@@ -13,7 +13,7 @@ from dataclasses import replace
 
 from moorings_labs.cluster import run
 from moorings_labs.image import image_archive, python_image
-from tests.installed import ROOT, uv
+from tests.support.installed import ROOT, uv
 from tests.upstream.clients.charts import postgres_image
 
 EXAMPLE = ROOT / "labs/examples/my-app"

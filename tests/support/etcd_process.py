@@ -12,7 +12,7 @@ from pathlib import Path
 
 from moorings_core import patience
 
-HERE = Path(__file__).parent.parent
+HERE = Path(__file__).parents[2]
 STARTS_WITHIN = 90.0
 CURRENT = str(HERE / "build/upstream/etcd")
 """The newest release, where scripts/upstream.sh has built it"""

@@ -1,4 +1,4 @@
-"""A cluster in the test's process on the segment of tests.bare_metal: speakers and proxies of two nodes, and the controller."""
+"""A cluster in the test's process on the segment of tests.support.bare_metal: speakers and proxies of two nodes, and the controller."""
 
 from __future__ import annotations
 
