@@ -20,6 +20,7 @@ from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object
 from moorings_core.server.main import tune_interpreter
 from moorings_core.store.sqlite import SqliteStore
+from moorings_testing import builders
 
 from .report import figure
 
@@ -31,8 +32,7 @@ def pod(name: str) -> Object:
     """A pod of a ReplicaSet."""
     container = {"name": "c", "image": "i:1", "resources": {"requests": {"cpu": "100m", "memory": "200Mi"}}}
     owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "r", "uid": "u", "controller": True}
-    metadata = {"name": name, "namespace": "default", "labels": {"app": "a"}, "ownerReferences": [owner]}
-    return {"metadata": metadata, "spec": {"containers": [container]}}
+    return builders.pod(name, labels={"app": "a"}, container=container, metadata={"ownerReferences": [owner]})
 
 
 def binding(name: str) -> Write:

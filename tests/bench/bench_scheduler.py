@@ -19,6 +19,7 @@ from moorings_core.ports.objects import Object
 from moorings_core.scheduler.offline import OfflineScheduler
 from moorings_core.scheduler.scheduler import Scheduler
 from moorings_core.server.main import tune_interpreter
+from moorings_testing import builders
 
 from .report import figure
 
@@ -47,10 +48,10 @@ def pod(name: str, spec: Object) -> Object:
     mounts = [{"name": f"token-{name}", "mountPath": "/token"}]
     container = {"name": "c", "image": "i", "resources": {"requests": {"cpu": "100m", "memory": "200Mi"}}, "volumeMounts": mounts}
     owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "a", "controller": True}
-    metadata = {"name": name, "namespace": "d", "uid": name, "resourceVersion": "1", "labels": {"app": "a"}, "ownerReferences": [owner]}
+    metadata = {"uid": name, "resourceVersion": "1", "labels": {"app": "a"}, "ownerReferences": [owner]}
     tolerations = [{"key": key, "operator": "Exists", "effect": "NoExecute"} for key in ("not-ready", "unreachable")]
     rest = {"volumes": [{"name": f"token-{name}", "projected": {}}], "tolerations": tolerations, "schedulerName": "default-scheduler"}
-    return {"metadata": metadata, "spec": {"containers": [container], **rest, **spec}, "status": {"phase": "Pending"}}
+    return builders.pod(name, "d", container=container, phase="Pending", metadata=metadata, **rest | spec)
 
 
 class Echo:

@@ -16,6 +16,7 @@ from moorings_core.client.resources import (
 )
 from moorings_core.ports.client import Create
 from moorings_core.ports.objects import Object, Resource
+from moorings_testing import builders
 
 NAMESPACE, MEASURED, DRIVER = "perf", {"perf": "measured"}, "perf.example.org"
 ZONE, HOSTNAME, REQUIRED = "topology.kubernetes.io/zone", "kubernetes.io/hostname", "requiredDuringSchedulingIgnoredDuringExecution"
@@ -43,9 +44,8 @@ def pod(name: str, labels: Object | None = None, cpu: str = "100m", **spec: obje
     """A pod; it tolerates the taint of new nodes, which no controller takes off here."""
     container = {"name": "pause", "image": "pause:3", "resources": {"requests": {"cpu": cpu, "memory": "500Mi"}}}
     tolerations = [{"key": "node.kubernetes.io/not-ready", "operator": "Exists"}]
-    return create(
-        PODS, name, labels, spec={"containers": [container], "tolerations": tolerations, "terminationGracePeriodSeconds": 0, **spec}
-    )
+    defaults = {"tolerations": tolerations, "terminationGracePeriodSeconds": 0}
+    return Create(PODS, builders.pod(name, NAMESPACE, labels=labels, container=container, **defaults | spec))
 
 
 def _few_pods(nodes: int, _pods: int) -> Iterator[Create]:

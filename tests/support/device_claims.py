@@ -38,6 +38,5 @@ def resource_slice(name, devices, *, driver=DRIVER, node="n", generation=1):
 def claiming_pod(name, claim="", *, template="", node="n"):
     """Return a pod whose container has the one entry `gpu`."""
     source = {"resourceClaimName": claim} if claim else {"resourceClaimTemplateName": template}
-    made = pod(name, "d", node=node, resourceClaims=[{"name": "gpu", **source}])
-    made["spec"]["containers"][0]["resources"] = {"claims": [{"name": "gpu"}]}
-    return made
+    container = {"resources": {"claims": [{"name": "gpu"}]}}
+    return pod(name, "d", node=node, container=container, resourceClaims=[{"name": "gpu", **source}])

@@ -5,7 +5,8 @@ import json
 
 import pytest
 
-from tests.e2e.lab.pods_support import NEVER_EVICTED, sleeping_pod
+from tests.e2e.lab.pods_support import NEVER_EVICTED
+from tests.support.pods import claim_volume, lab_pod
 
 from .losses import PATIENCE
 
@@ -22,10 +23,7 @@ spec: {{storageClassName: {storage_class}, accessModes: [{mode}], resources: {{r
 
 
 def pod(name, claim_name, node="node-1"):
-    mounts = [{"name": "data", "mountPath": "/data"}]
-    volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": claim_name}}]
-    place = {"nodeSelector": {"kubernetes.io/hostname": node}, **NEVER_EVICTED}
-    made = sleeping_pod(name, container={"volumeMounts": mounts}, volumes=volumes, **place)
+    made = lab_pod(name, mounted=[claim_volume(claim_name, "data")], nodeSelector={"kubernetes.io/hostname": node}, **NEVER_EVICTED)
     return f"---\n{json.dumps(made)}\n"
 
 

@@ -18,25 +18,19 @@ from moorings_core.ports.objects import annotations_of
 from moorings_core.volume_mover.freezer import GUARD, Freezer
 from moorings_labs.host import leak_check
 from tests.e2e.lab import places
+from tests.e2e.lab.pods_support import NEVER_EVICTED
 from tests.e2e.lab.test_faults_server import server_process
 from tests.e2e.lab.test_storage import claim
+from tests.support.pods import claim_volumes, lab_pod
 
 pytestmark = [pytest.mark.lab, pytest.mark.full_setup, pytest.mark.timeout(400)]
 WRITER = "while :; do echo >> /a/log; echo >> /b/log; sleep 0.1; done"
 
 
 def pod(name, claims, script="sleep 9999", node=None, **container):
-    mounts = [{"name": each, "mountPath": f"/{each}"} for each in claims]
-    spec = {
-        "terminationGracePeriodSeconds": 0,
-        "tolerations": [{"operator": "Exists", "effect": "NoExecute"}],
-        "nodeSelector": {"kubernetes.io/hostname": node} if node else {},
-        "containers": [
-            {"name": "main", "image": "moorings.dev/busybox:1", "command": ["sh", "-c", script], "volumeMounts": mounts, **container}
-        ],
-        "volumes": [{"name": each, "persistentVolumeClaim": {"claimName": each}} for each in claims],
-    }
-    return json.dumps({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec})
+    main = {"command": ["sh", "-c", script], **container}
+    selector = {"kubernetes.io/hostname": node} if node else {}
+    return json.dumps(lab_pod(name, container=main, mounted=claim_volumes(claims), nodeSelector=selector, **NEVER_EVICTED))
 
 
 def test_a_namespace_comes_back_as_it_was_at_one_instant(tenant, tmp_path):

@@ -30,12 +30,6 @@ def pod(name: str, *containers: Object, labels: dict[str, str] | None = None, **
     return builders.pod(name, "", labels=labels, **defaults | spec)
 
 
-def sleeping_pod(name: str, *, container: Object | None = None, **fields: Any) -> Object:
-    """Return a pod that only sleeps, and ends at once."""
-    main = {"command": ["sleep", "3600"]} | (container or {})
-    return builders.pod(name, "", image=IMAGE, container=main, **{"terminationGracePeriodSeconds": 0} | fields)
-
-
 def config_map(name: str, **data: str) -> Object:
     """Return a ConfigMap."""
     return builders.config_map(name, "", data=data)

@@ -9,8 +9,7 @@ import yaml
 
 from moorings_labs import layout
 from tests.support.json_lines import written_records
-
-from .pods_support import sleeping_pod
+from tests.support.pods import claim_volumes, lab_pod
 
 pytestmark = pytest.mark.lab
 IMAGE = "moorings.dev/busybox:1"
@@ -20,7 +19,7 @@ HERE, THERE = "node-1", "node-2"
 def pod(name, node):
     """Return a pod that is on a node and refers to the secret, map and account of its own name."""
     volumes = [{"name": "s", "secret": {"secretName": name}}, {"name": "c", "configMap": {"name": name}}]
-    return sleeping_pod(name, node=node, serviceAccountName=name, volumes=volumes)
+    return lab_pod(name, node=node, serviceAccountName=name, volumes=volumes)
 
 
 def objects(name, node):
@@ -107,11 +106,7 @@ def volumes():
     for name, chosen in CLASSES.items():
         spec = {"accessModes": ["ReadWriteOnce"], "storageClassName": chosen, "resources": {"requests": {"storage": "320Mi"}}}
         yield {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": name}, "spec": spec}
-    main = {"name": "main", "image": IMAGE, "command": ["sleep", "3600"]}
-    main["volumeMounts"] = [{"name": name, "mountPath": f"/{name}"} for name in CLASSES]
-    spec = {"terminationGracePeriodSeconds": 0, "containers": [main]}
-    spec["volumes"] = [{"name": name, "persistentVolumeClaim": {"claimName": name}} for name in CLASSES]
-    yield {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "writer"}, "spec": spec}
+    yield lab_pod("writer", mounted=claim_volumes(CLASSES))
     api = "snapshot.storage.k8s.io/v1"
     driver = {"driver": "btrfs.csi.moorings.dev", "deletionPolicy": "Delete"}
     yield {"apiVersion": api, "kind": "VolumeSnapshotClass", "metadata": {"name": "access"}, **driver}

@@ -8,19 +8,18 @@ import pytest
 
 from moorings_core.client.kubeconfig import load, tls_context
 from moorings_core.http import websocket
-from moorings_testing import builders
+from tests.support.pods import lab_pod
 
 from .pods_support import room
 
 pytestmark = pytest.mark.lab
-IMAGE = "moorings.dev/busybox:1"
 
 
 def pod(name: str, port: int = 8080, **spec) -> dict:
     script = 'mkdir -p /www/cgi-bin; echo "it is $(hostname)" >/www/index.html; echo spaces >"/www/with space.txt"; httpd -f -p %d -h /www'
     probe = {"httpGet": {"path": "/", "port": port}, "periodSeconds": 1}
     main = {"command": ["sh", "-c", script % port], "ports": [{"containerPort": port, "name": "web"}], "readinessProbe": probe}
-    return builders.pod(name, "", labels={"app": name}, image=IMAGE, container=main, terminationGracePeriodSeconds=0, **spec)
+    return lab_pod(name, labels={"app": name}, container=main, **spec)
 
 
 @pytest.fixture(scope="module")

@@ -6,15 +6,10 @@ import pytest
 import yaml
 
 from moorings_core.values.quantity import to_int
-
-from .pods_support import sleeping_pod
+from tests.support.pods import lab_pod
 
 pytestmark = pytest.mark.lab
 LABEL = "test.moorings.dev/disk"
-
-
-def pod(name, *, requests=None, labels=None, **spec):
-    return sleeping_pod(name, requests=requests, labels=labels, **spec)
 
 
 def text(*objects):
@@ -22,7 +17,7 @@ def text(*objects):
 
 
 def deployment(replicas):
-    template = pod("unused", labels={"app": "web"})
+    template = lab_pod("unused", labels={"app": "web"})
     body = {"metadata": {"labels": {"app": "web"}}, "spec": template["spec"]}
     spec = {"replicas": replicas, "selector": {"matchLabels": {"app": "web"}}, "template": body}
     return {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"}, "spec": spec}
@@ -67,12 +62,12 @@ def tainted(lab, nodes):
 
 def test_impossible_wishes_are_explained_in_upstream_s_words(lab, namespace, nodes):
     impossible = [
-        pod("cpu", requests={"cpu": "1000"}),
-        pod("both", requests={"cpu": "1000", "memory": "100Ti"}),
-        pod("device", requests={"example.com/gpu": "1"}),
-        pod("label", nodeSelector={"no.such/label": "x"}),
-        pod("claim", volumes=[{"name": "v", "persistentVolumeClaim": {"claimName": "absent"}}]),
-        pod("polite", requests={"cpu": "1000"}, preemptionPolicy="Never"),
+        lab_pod("cpu", requests={"cpu": "1000"}),
+        lab_pod("both", requests={"cpu": "1000", "memory": "100Ti"}),
+        lab_pod("device", requests={"example.com/gpu": "1"}),
+        lab_pod("label", nodeSelector={"no.such/label": "x"}),
+        lab_pod("claim", volumes=[{"name": "v", "persistentVolumeClaim": {"claimName": "absent"}}]),
+        lab_pod("polite", requests={"cpu": "1000"}, preemptionPolicy="Never"),
     ]
     impossible[2]["spec"]["containers"][0]["resources"] = {"limits": {"example.com/gpu": "1"}}
     lab.apply(text(*impossible[:5]), namespace)
@@ -107,12 +102,12 @@ def test_selectors_affinity_and_taints_decide_the_node(lab, namespace, nodes, ma
     tolerations = [{"key": "test.moorings.dev/only", "operator": "Equal", "value": "mine", "effect": "NoSchedule"}]
     name = {"kubernetes.io/hostname": tainted}
     wanted = [
-        pod("selected", nodeSelector={LABEL: "fast"}),
-        pod("required", affinity=affinity("required", "In", "fast", "faster")),
-        pod("preferred", affinity=affinity("preferred", "Exists")),
-        pod("tolerant", nodeSelector=name, tolerations=tolerations),
-        pod("intolerant", nodeSelector=name),
-        pod("avoiding", affinity=affinity("required", "DoesNotExist")),
+        lab_pod("selected", nodeSelector={LABEL: "fast"}),
+        lab_pod("required", affinity=affinity("required", "In", "fast", "faster")),
+        lab_pod("preferred", affinity=affinity("preferred", "Exists")),
+        lab_pod("tolerant", nodeSelector=name, tolerations=tolerations),
+        lab_pod("intolerant", nodeSelector=name),
+        lab_pod("avoiding", affinity=affinity("required", "DoesNotExist")),
     ]
     lab.apply(text(*wanted), namespace)
     assert [node_of(lab, namespace, n) for n in ("selected", "required", "preferred")] == [marked] * 3
@@ -124,7 +119,7 @@ def test_selectors_affinity_and_taints_decide_the_node(lab, namespace, nodes, ma
 
 
 def test_a_taint_taken_away_lets_the_waiting_pod_run(lab, namespace, nodes, tainted):
-    lab.apply(text(pod("patient", nodeSelector={"kubernetes.io/hostname": tainted})), namespace)
+    lab.apply(text(lab_pod("patient", nodeSelector={"kubernetes.io/hostname": tainted})), namespace)
     assert "untolerated taint" in failure(lab, namespace, "patient")
     lab.kubectl("taint", "node", tainted, "test.moorings.dev/only-")
     lab.wait_ready("patient", namespace=namespace)
@@ -136,9 +131,9 @@ def test_room_that_another_pod_holds_is_used_once_it_is_gone(lab, namespace, nod
     kibibytes = to_int(lab.get("node", nodes[2])["status"]["allocatable"]["memory"]) // 1024
     place = {"nodeSelector": {"kubernetes.io/hostname": nodes[2]}}
     big = {"memory": f"{kibibytes * 6 // 10}Ki"}
-    lab.apply(text(pod("first", requests=big, **place)), namespace)
+    lab.apply(text(lab_pod("first", requests=big, **place)), namespace)
     lab.wait_ready("first", namespace=namespace)
-    lab.apply(text(pod("second", requests=big, **place)), namespace)
+    lab.apply(text(lab_pod("second", requests=big, **place)), namespace)
     told = failure(lab, namespace, "second")
     assert "1 Insufficient memory" in told
     assert "1 No preemption victims found for incoming pod" in told
@@ -155,9 +150,9 @@ def test_a_hard_topology_spread_constraint_is_enforced(lab, namespace, nodes):
     }
     spread = {"labels": {"app": "apart"}, "topologySpreadConstraints": [constraint]}
     names = [f"p{i}" for i in range(len(nodes))]
-    lab.apply(text(*(pod(n, **spread) for n in names)), namespace)
+    lab.apply(text(*(lab_pod(n, **spread) for n in names)), namespace)
     assert {node_of(lab, namespace, n) for n in names} == set(nodes)
-    extra = pod("extra", **spread, nodeSelector={"kubernetes.io/hostname": nodes[0]})
+    extra = lab_pod("extra", **spread, nodeSelector={"kubernetes.io/hostname": nodes[0]})
     extra["spec"]["topologySpreadConstraints"][0] = {**constraint, "nodeAffinityPolicy": "Ignore"}
     lab.apply(text(extra), namespace)
     assert node_of(lab, namespace, "extra") == nodes[0]
@@ -189,7 +184,7 @@ def test_a_cordoned_node_takes_nothing_new_and_a_drained_one_is_emptied(lab, nam
         running = [p for p in lab.get("pods", "-l", "app=web", "-n", namespace)["items"] if "deletionTimestamp" not in p["metadata"]]
         assert len(running) == len(nodes)
         assert nodes[1] not in {p["spec"]["nodeName"] for p in running}
-        lab.apply(text(pod("insists", nodeSelector={"kubernetes.io/hostname": nodes[1]})), namespace)
+        lab.apply(text(lab_pod("insists", nodeSelector={"kubernetes.io/hostname": nodes[1]})), namespace)
         assert "1 node(s) were unschedulable" in failure(lab, namespace, "insists")
     finally:
         lab.kubectl("uncordon", nodes[1])
@@ -197,7 +192,7 @@ def test_a_cordoned_node_takes_nothing_new_and_a_drained_one_is_emptied(lab, nam
 
 
 def test_a_pod_with_gates_waits_for_the_last_one_to_go(lab, namespace):
-    lab.apply(text(pod("gated", schedulingGates=[{"name": "example.com/wait"}])), namespace)
+    lab.apply(text(lab_pod("gated", schedulingGates=[{"name": "example.com/wait"}])), namespace)
     assert lab.kubectl("get", "pod", "gated", "-n", namespace).stdout.splitlines()[1].split()[2] == "SchedulingGated"
     lab.kubectl("patch", "pod", "gated", "-n", namespace, "--type=json", "-p", '[{"op":"remove","path":"/spec/schedulingGates"}]')
     lab.wait_ready("gated", namespace=namespace)
@@ -210,25 +205,25 @@ def test_pods_are_together_with_those_they_need_and_apart_from_their_like(lab, n
     hard = "requiredDuringSchedulingIgnoredDuringExecution"
     replicas = deployment(len(nodes))
     replicas["spec"]["template"]["spec"]["affinity"] = {"podAntiAffinity": {hard: [term("web")]}}
-    lab.apply(text(pod("client", affinity={"podAffinity": {hard: [term("cache")]}})), namespace)
+    lab.apply(text(lab_pod("client", affinity={"podAffinity": {hard: [term("cache")]}})), namespace)
     assert "node(s) didn't match pod affinity rules" in failure(lab, namespace, "client")
-    lab.apply(text(replicas, pod("cache", labels={"app": "cache"})), namespace)
+    lab.apply(text(replicas, lab_pod("cache", labels={"app": "cache"})), namespace)
     assert node_of(lab, namespace, "client") == node_of(lab, namespace, "cache")
     lab.kubectl("rollout", "status", "deployment/web", "-n", namespace, "--timeout=60s")
     assert {p["spec"]["nodeName"] for p in lab.get("pods", "-l", "app=web", "-n", namespace)["items"]} == set(nodes)
-    lab.apply(text(pod("extra", labels={"app": "web"})), namespace)
+    lab.apply(text(lab_pod("extra", labels={"app": "web"})), namespace)
     assert f"{len(nodes)} node(s) didn't satisfy existing pods anti-affinity rules" in failure(lab, namespace, "extra")
 
 
 def test_a_node_rejects_unscheduled_pods_that_do_not_fit(lab, namespace, nodes):
     def serving(name):
-        made = pod(name, nodeName=nodes[0])
+        made = lab_pod(name, nodeName=nodes[0])
         made["spec"]["containers"][0]["ports"] = [{"containerPort": 80, "hostPort": 28417}]
         return made
 
     lab.apply(text(serving("serves")), namespace)
     lab.wait_ready("serves", namespace=namespace)
-    lab.apply(text(serving("late"), pod("huge", nodeName=nodes[0], requests={"cpu": "1000"})), namespace)
+    lab.apply(text(serving("late"), lab_pod("huge", nodeName=nodes[0], requests={"cpu": "1000"})), namespace)
     reasons = {"late": "NodePorts", "huge": "OutOfcpu"}
     for name, reason in reasons.items():
         lab.wait_for(f"{name} refused", lambda name=name: lab.get("pod", name, "-n", namespace)["status"]["phase"] == "Failed")

@@ -7,9 +7,9 @@ import pytest
 import yaml
 
 from moorings_core.kernel import loop_devices as kernel_loops
+from tests.support.pods import claim_volumes, lab_pod
 
 from . import places
-from .pods_support import sleeping_pod
 
 pytestmark = pytest.mark.lab
 MEBIBYTE = 1 << 20
@@ -41,9 +41,7 @@ def claim(name: str, size: str = "32Mi", more: str = "") -> str:
 
 def pod(name: str, *claims: str, more: str = "", **container) -> str:
     """more: YAML for the spec."""
-    mounts = [{"name": each, "mountPath": f"/{each}"} for each in claims]
-    volumes = [{"name": each, "persistentVolumeClaim": {"claimName": each}} for each in claims]
-    made = sleeping_pod(name, container={"volumeMounts": mounts} | container, volumes=volumes, **yaml.safe_load(more) or {})
+    made = lab_pod(name, container=container, mounted=claim_volumes(claims), **yaml.safe_load(more) or {})
     return f"\n---\n{json.dumps(made)}\n---\n"
 
 

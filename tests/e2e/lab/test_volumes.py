@@ -9,8 +9,7 @@ import pytest
 import yaml
 
 from moorings_labs import layout
-
-from .pods_support import sleeping_pod
+from tests.support.pods import lab_pod
 
 pytestmark = pytest.mark.lab
 MODE = "ReadWriteOnce"
@@ -26,8 +25,7 @@ def volume(name):
 
 
 def pod(name, *volumes, **more):
-    mounts = [{"name": volume["name"], "mountPath": f"/{volume['name']}"} for volume in volumes]
-    return sleeping_pod(name, container={"volumeMounts": mounts}, volumes=list(volumes), **more)
+    return lab_pod(name, mounted=volumes, **more)
 
 
 def snapshot(name, source, kind):

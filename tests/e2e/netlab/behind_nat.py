@@ -8,9 +8,8 @@ import subprocess
 import sys
 import urllib.request
 
-from moorings_core.component_helpers.probe_pods import LAB_IMAGE
 from moorings_core.pki.authority import Authority
-from moorings_testing import builders
+from tests.support.pods import lab_pod
 
 WEB = "hostname > /tmp/index.html; echo started on $NODE; exec httpd -f -p 8080 -h /tmp"
 WEBHOOK = """
@@ -36,9 +35,7 @@ def pod(name, node, command, port, env=(), mounts=(), **spec):
         "volumeMounts": list(mounts),
         "readinessProbe": {"tcpSocket": {"port": port}, "periodSeconds": 1},
     }
-    return builders.pod(
-        name, "", labels={"app": name}, node=node, image=LAB_IMAGE, container=container, terminationGracePeriodSeconds=0, **spec
-    )
+    return lab_pod(name, labels={"app": name}, node=node, container=container, **spec)
 
 
 def start_web(lab, *nodes):

@@ -18,6 +18,7 @@ from moorings_labs.lab import LabError
 from moorings_labs.node.container_exec import NotStarted
 from moorings_labs.outcomes import CommandTimeout, LabWarning
 from moorings_labs.pytest_plugin import MOORINGS, temporary_lab
+from moorings_testing import builders
 from tests.support import oci_directory
 
 pytestmark = [pytest.mark.lab, pytest.mark.slow, pytest.mark.timeout(400)]
@@ -63,8 +64,7 @@ spec: {nodeName: node-1, containers: [{name: main, image: "moorings.dev/busybox:
 
 
 def pod(name, node, image):
-    spec = {"nodeName": node, "containers": [{"name": "main", "image": image}]}
-    return json.dumps({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": spec})
+    return json.dumps(builders.pod(name, "", node=node, image=image))
 
 
 @pytest.fixture(scope="module")

@@ -1,7 +1,6 @@
 """The objects for all cases at once. Each kind of policy has a port of its own, so nothing changes between two cases."""
 
-from moorings_core.component_helpers.probe_pods import LAB_IMAGE
-from moorings_testing import builders
+from tests.support.pods import lab_pod
 from tests.support.policy_objects import cluster_policy, rule
 
 from .model import DIMENSIONS, ENDPOINTS, NEAR, POLICIES
@@ -61,7 +60,7 @@ def host_name(place, policy):
 
 def _pod(name, node, labels, ports=(), **spec):
     container = {"command": ["sleep", "86400"], "ports": list(ports)}
-    return builders.pod(name, labels=labels, node=node, image=LAB_IMAGE, container=container, terminationGracePeriodSeconds=0, **spec)
+    return lab_pod(name, "default", labels=labels, node=node, container=container, **spec)
 
 
 def clients():

@@ -13,6 +13,7 @@ from moorings_core.api.requests.context import User
 from moorings_core.ports.errors import Forbidden
 from moorings_core.ports.objects import Resource
 from moorings_core.scheme.selectors import parse_fields
+from moorings_testing import builders
 
 from .world import World, agent, ask, obj
 
@@ -29,7 +30,8 @@ def guard_of(world, access=None):
 
 
 def pod(name, node, **spec):
-    return obj("Pod", name, "x", spec={"nodeName": node, "serviceAccountName": f"sa-{name}", "containers": [], **spec})
+    defaults = {"nodeName": node, "serviceAccountName": f"sa-{name}", "containers": []}
+    return builders.pod(name, "x", metadata={"uid": f"uid-{name}"}, **defaults | spec)
 
 
 def rich_pod():

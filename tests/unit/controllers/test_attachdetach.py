@@ -18,6 +18,7 @@ from moorings_core.controllers.pvc_pv_protection import ClaimProtection
 from moorings_core.controllers.volumes.attachdetach import OUT_OF_SERVICE, AttachDetachController
 from moorings_core.ports.client import Patch
 from moorings_testing import pod
+from tests.support.pods import claim_volumes
 
 from .simulator import Api, World, stamp
 
@@ -45,8 +46,7 @@ class Cluster:
         self.api.create(PERSISTENT_VOLUMES, {"metadata": {"name": name}, "spec": spec})
 
     def pod(self, node, claims=("c",)):
-        volumes = [{"name": claim, "persistentVolumeClaim": {"claimName": claim}} for claim in claims]
-        self.api.create(PODS, pod(f"on-{node}", "d", node=node, volumes=volumes))
+        self.api.create(PODS, pod(f"on-{node}", "d", node=node, volumes=claim_volumes(claims)))
 
     async def attach_all(self, finalizers=()):
         for name in await self.attached():

@@ -8,6 +8,7 @@ from moorings_core.ports import network
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import FOLLOWS_SWAPS
 from moorings_core.release import VERSION
+from moorings_testing import builders
 
 
 def server(address, **status):
@@ -62,8 +63,7 @@ def test_a_later_format_is_in_the_way():
 
 def test_pods_with_unsafe_sysctls_are_in_the_way_on_nodes_of_the_first_release_only():
     def pod(name, sysctl):
-        spec = {"nodeName": name, "securityContext": {"sysctls": [{"name": sysctl, "value": "1"}]}}
-        return {"metadata": {"name": name, "namespace": "default"}, "spec": spec}
+        return builders.pod(name, node=name, securityContext={"sysctls": [{"name": sysctl, "value": "1"}]})
 
     pods = [pod("old", "net.core.somaxconn"), pod("new", "net.core.somaxconn"), pod("safe", "net.ipv4.tcp_syncookies")]
     found = findings.changes(ClusterConfig(), [node("old"), node("safe"), node("new", f".{VERSION}")], pods)

@@ -14,6 +14,7 @@ from moorings_core.store.encryption import EncryptedStore
 from moorings_core.store.memory import MemoryStore
 from moorings_core.swaps.choice import config_of
 from moorings_testing import builders
+from tests.support.pods import claim_volumes
 
 IMAGE = "image.csi.moorings.dev"
 CREATED = "2026-01-01T00:00:00Z"
@@ -39,8 +40,7 @@ def bound(name, node="", *, driver=IMAGE, is_provisioned=True):
 
 def pod(name, node, *claims, owner="StatefulSet"):
     owners = [{"apiVersion": "apps/v1", "kind": owner, "name": name, "uid": f"owner-{name}", "controller": True}] if owner else []
-    volumes = [{"name": claim, "persistentVolumeClaim": {"claimName": claim}} for claim in claims]
-    return builders.pod(name, node=node, ready=True, volumes=volumes, metadata={"ownerReferences": owners})
+    return builders.pod(name, node=node, ready=True, volumes=claim_volumes(claims), metadata={"ownerReferences": owners})
 
 
 async def archive_of(directory, *objects, text=METAL, nodes="abc"):

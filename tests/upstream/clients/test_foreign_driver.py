@@ -5,7 +5,7 @@ import json
 import pytest
 import yaml
 
-from tests.e2e.lab.pods_support import sleeping_pod
+from tests.support.pods import claim_volume, lab_pod
 
 pytestmark = pytest.mark.lab
 CLUSTER = """
@@ -37,8 +37,7 @@ def claim(name, **more):
 
 
 def pod(name):
-    volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": name}}]
-    return sleeping_pod(name, container={"volumeMounts": [{"name": "data", "mountPath": "/data"}]}, volumes=volumes)
+    return lab_pod(name, mounted=[claim_volume(name, "data")])
 
 
 def snapshot(name, source):

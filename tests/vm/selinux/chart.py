@@ -19,7 +19,7 @@ from moorings_core.protos import csi_pb2 as csi
 from moorings_core.server.certificates import ServerCertificates, prepare_pki
 from moorings_core.store.memory import MemoryStore
 from moorings_labs.image.image_archive import DEMO
-from moorings_testing import until
+from moorings_testing import builders, until
 from tests.upstream.deploy.images import render
 from tests.vm import packages
 
@@ -136,9 +136,9 @@ async def test_without_their_type_the_sidecars_are_denied(node, backend, denial)
 
 def busybox_pod(script, **volumes):
     mounts = [{"name": name, "mountPath": f"/{name}"} for name in volumes]
-    container = {"name": "main", "image": DEMO, "command": ["sh", "-ec", script], "env": [], "volumeMounts": mounts}
-    spec = {"nodeName": NAME, "containers": [container], "volumes": [{"name": name} | volume for name, volume in volumes.items()]}
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "user", "namespace": "default"}, "spec": spec}
+    container = {"command": ["sh", "-ec", script], "env": [], "volumeMounts": mounts}
+    named = [{"name": name} | volume for name, volume in volumes.items()]
+    return builders.pod("user", node=NAME, image=DEMO, container=container, volumes=named)
 
 
 async def test_a_confined_pod_writes_to_a_volume(node):
