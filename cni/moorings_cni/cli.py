@@ -20,6 +20,7 @@ from moorings_core.cli.options import (
     TABLE_OUTPUT,
     TEXT_OUTPUT,
     WAIT,
+    Group,
     refuse_with_from_cluster,
     with_dry_run,
 )
@@ -43,9 +44,9 @@ FLOWS_KUBECONFIG = click.option("--kubeconfig", type=PATH, help="the cluster's k
 RUNTIME_SOCKET = Path("/run/containerd/containerd.sock")
 
 
-@click.group()
+@click.group(cls=Group)
 def cni() -> None:
-    """Run the pod network without a moorings server."""
+    """Run the pod network without a moorings server. Example: moorings cni serve --pod-cidr 10.64.1.0/24"""
 
 
 @cni.command()
@@ -173,9 +174,12 @@ def _lab_first(cluster: ChosenCluster) -> ChosenCluster:
     return cluster if cluster.lab is None else replace(cluster, kubeconfig_file=None)
 
 
-@click.group()
+@click.group(cls=Group)
 def policy() -> None:
-    """Show how NetworkPolicies and ClusterNetworkPolicies affect a connection, and suggest policies."""
+    """Show how NetworkPolicies and ClusterNetworkPolicies affect a connection, and suggest policies.
+
+    Example: moorings policy trace web/front db/postgres 5432
+    """
 
 
 @policy.command()
@@ -282,9 +286,9 @@ def _seconds(duration: str) -> float:
     return seconds
 
 
-@click.group()
+@click.group(cls=Group)
 def wireguard() -> None:
-    """Manage the keys of the encrypted pod network."""
+    """Manage the keys of the encrypted pod network. Example: moorings wireguard rotate-key node-1"""
 
 
 @wireguard.command("rotate-key")

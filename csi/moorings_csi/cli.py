@@ -52,7 +52,10 @@ def csi(
     log_level: str,
     status_address: str = "",
 ) -> None:
-    """Run the CSI driver on a unix socket until SIGTERM."""
+    """Run the CSI driver on a unix socket until SIGTERM.
+
+    Example: moorings csi --endpoint unix:///run/csi.sock --pool image --root /var/lib/volumes
+    """
     from moorings_core.config.backends import check, installed
     from moorings_core.kernel import open_file_limit
     from moorings_core.log import setup_logging

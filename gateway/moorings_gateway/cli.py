@@ -10,12 +10,12 @@ from moorings_core.cli.cluster_options import (
     Default,
     choosing_cluster,
 )
-from moorings_core.cli.options import TEXT_OUTPUT
+from moorings_core.cli.options import TEXT_OUTPUT, Group
 
 
-@click.group()
+@click.group(cls=Group)
 def gateway() -> None:
-    """Show how requests from outside reach pods."""
+    """Show how requests from outside reach pods. Example: moorings gateway trace https://shop.example/cart"""
 
 
 @gateway.command()

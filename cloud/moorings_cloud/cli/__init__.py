@@ -15,7 +15,7 @@ import click
 
 from moorings_core.cli.cluster_options import CONTEXT, LAB_ARGUMENT, LAB_OPTION, USER_KUBECONFIG, ChosenCluster, Default, take_cluster
 from moorings_core.cli.cluster_options import choosing_cluster as choosing_cluster
-from moorings_core.cli.options import DRY_RUN, STATUS_ADDRESS, TABLE_OUTPUT
+from moorings_core.cli.options import DRY_RUN, STATUS_ADDRESS, TABLE_OUTPUT, Group
 from moorings_core.entry_points import entry_points
 from moorings_core.terminal.plan_review import announce
 
@@ -48,9 +48,12 @@ def _guarded_kubeconfig(chosen: ChosenCluster) -> Path:
     return own if chosen.environment_kubeconfig or own.exists() else server_kubeconfig() or own
 
 
-@click.group()
+@click.group(cls=Group)
 def cloud() -> None:
-    """Show and change the cluster's cloud resources: load balancers, routes, quotas and orphaned resources."""
+    """Show and change the cluster's cloud resources: load balancers, routes, quotas and orphaned resources.
+
+    Example: moorings cloud status
+    """
 
 
 for _entry in entry_points("moorings.subcommand.cloud"):
@@ -81,6 +84,8 @@ def apply(chosen: ChosenCluster, config: Path | None, output: str, dry_run: bool
     """Make the changes that `plan` shows, and print them. The exit code is 1 if a change failed.
 
     A running server or `moorings cloud run` makes these changes automatically. `apply` makes them now, without waiting for the next retry.
+
+    Example: moorings cloud apply --dry-run
     """
     import asyncio
 
@@ -153,7 +158,7 @@ def sweep(
 @of_cluster
 @TABLE_OUTPUT
 def status(chosen: ChosenCluster, config: Path | None, output: str) -> None:
-    """Show load balancers and their addresses, nodes and their machines, and the remaining quotas."""
+    """Show load balancers and their addresses, nodes and their machines, and the remaining quotas. Example: moorings cloud status"""
     import asyncio
 
     from . import output as show
@@ -213,7 +218,10 @@ def run(kubeconfig: Path | None, config: Path, leader_elect: bool, log_level: st
 )
 @STATUS_ADDRESS
 def speaker(kubeconfig: Path | None, node_name: str, directory: Path, status_address: str) -> None:
-    """Announce the load balancer addresses of `metal` from this node, in a cluster with the Helm chart, until SIGTERM."""
+    """Announce the load balancer addresses of `metal` from this node, in a cluster with the Helm chart, until SIGTERM.
+
+    Example: moorings cloud speaker --node-name node-1
+    """
     import asyncio
 
     from moorings_core.log import setup_logging

@@ -76,9 +76,12 @@ class LazyGroup(click.Group):
         """List the verbs; server and agent, which are heavy, are not imported for that."""
         from . import overview
 
-        for title, names in overview.sections(self.list_commands(context)).items():
+        added = {name: entry.load() for name, entry in _added().items() if name not in BUILT_IN}
+        summaries = {name: command.get_short_help_str(sys.maxsize) for name, command in added.items() if not command.hidden}
+        summaries |= {name: summary for name, (_, summary) in BUILT_IN.items()}
+        for title, names in overview.sections(summaries).items():
             with formatter.section(title):
-                formatter.write_dl([(name, self._summary(context, name)) for name in names])
+                formatter.write_dl([(name, summaries[name]) for name in names])
 
     def resolve_command(self, context: click.Context, words: list[str]) -> tuple[str | None, click.Command | None, list[str]]:
         """Find the verb. click suggests only verbs that are already loaded, which none of these are."""
@@ -90,10 +93,6 @@ class LazyGroup(click.Group):
             from . import overview
 
             raise click.UsageError(overview.unknown_command(words[0], self.list_commands(context)), context) from None
-
-    def _summary(self, context: click.Context, name: str) -> str:
-        found = None if name in BUILT_IN else self.get_command(context, name)
-        return BUILT_IN[name][1] if found is None else found.get_short_help_str(sys.maxsize)
 
 
 @click.group(cls=LazyGroup, context_settings={"help_option_names": ["-h", "--help"], "auto_envvar_prefix": "MOORINGS"})

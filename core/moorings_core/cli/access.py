@@ -20,7 +20,7 @@ from moorings_core.values.durations import flag_seconds
 
 from .admin_connection import with_server
 from .cluster_options import LAB_ARGUMENT, ChosenCluster
-from .options import TABLE_OUTPUT, with_dry_run
+from .options import TABLE_OUTPUT, Group, with_dry_run
 
 MIN_TTL = 600
 """The API issues no shorter token"""
@@ -49,7 +49,7 @@ URL = Matching(r"https://([-\w.]{1,253}|\[[0-9a-fA-F:]{2,39}\])(:\d{1,5})?", "ht
 HOLDER = click.argument("holder", metavar="USER", type=NAME)
 
 
-@click.group()
+@click.group(cls=Group)
 def command() -> None:
     """Give someone a kubeconfig with limited rights, and revoke it.
 
@@ -101,7 +101,7 @@ def grant(
 @with_server
 @TABLE_OUTPUT
 def list_(cluster: ChosenCluster, output: str) -> None:
-    """List who was granted access, and until when."""
+    """List who was granted access, and until when. Example: moorings access list"""
     now = datetime.now(UTC)
     rows = [("USER", "ROLE", "NAMESPACES", "EXPIRES", "STATE")]
     entries = []

@@ -15,12 +15,12 @@ from moorings_core.terminal.plans import Method, PlanStep
 
 from .host_options import DATA
 from .option_types import Seconds
-from .options import with_dry_run
+from .options import Group, with_dry_run
 
 WAIT = click.option("--wait", type=Seconds(0), default=300, show_default=True, help="how long to wait for servers and nodes in each phase")
 
 
-@click.group()
+@click.group(cls=Group)
 def command() -> None:
     """Rotate the cluster's CA and the key that signs service account tokens. Run it on a server.
 

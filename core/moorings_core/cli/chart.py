@@ -11,7 +11,7 @@ import click
 from moorings_core.terminal.progress import say
 
 from .option_types import ChoiceWithSynonyms
-from .options import STATUS_ADDRESS
+from .options import STATUS_ADDRESS, Group
 from .swap_options import timeout_option
 
 if TYPE_CHECKING:
@@ -30,9 +30,12 @@ PORTS = click.option(
 )
 
 
-@click.group("chart")
+@click.group("chart", cls=Group)
 def command() -> None:
-    """Run the controller and the hooks of the Helm chart. The chart's pods call these commands."""
+    """Run the controller and the hooks of the Helm chart. The chart's pods call these commands.
+
+    Example: moorings chart apply --config cluster.yaml
+    """
 
 
 @command.command()
@@ -42,7 +45,10 @@ def command() -> None:
 @click.option("--migration", is_flag=True, help="allow evicting and creating pods, which a swap to or from another CNI plugin needs")
 @STATUS_ADDRESS
 def controller(kubeconfig: Path | None, config: Path, ports: tuple[str, ...], migration: bool, status_address: str) -> None:
-    """Store the cluster file if the cluster has none, and run swaps until stopped."""
+    """Store the cluster file if the cluster has none, and run swaps until stopped.
+
+    Example: moorings chart controller --config cluster.yaml --port network
+    """
     from moorings_core.standalone.controller import port_steps, serve
     from moorings_core.supervise import until_stopped
 
@@ -57,7 +63,10 @@ def controller(kubeconfig: Path | None, config: Path, ports: tuple[str, ...], mi
 @click.option("--daemon-set", "daemon_sets", multiple=True, help="wait for this DaemonSet before a swap; repeatable")
 @timeout_option(120.0)
 def apply(kubeconfig: Path | None, config: Path, ports: tuple[str, ...], daemon_sets: tuple[str, ...], timeout: float) -> None:
-    """Store changed values, and swap the backends whose values have changed."""
+    """Store changed values, and swap the backends whose values have changed.
+
+    Example: moorings chart apply --config cluster.yaml --port network
+    """
     from moorings_core.operations import swapping
     from moorings_core.standalone import values
     from moorings_core.standalone.rollout import wait_for_rollouts
@@ -83,7 +92,10 @@ def apply(kubeconfig: Path | None, config: Path, ports: tuple[str, ...], daemon_
 )
 @timeout_option(240.0, "seconds to wait for the nodes")
 def uninstall(kubeconfig: Path | None, ports: tuple[str, ...], timeout: float) -> None:
-    """Remove the chart's rules, routes and files from all nodes. The command refuses while pods use the network."""
+    """Remove the chart's rules, routes and files from all nodes. The command refuses while pods use the network.
+
+    Example: moorings chart uninstall --port network --port services
+    """
     from moorings_core.standalone.uninstall import uninstall as run
 
     _run(kubeconfig, lambda client: run(client, ports, timeout, say))

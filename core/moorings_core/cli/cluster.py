@@ -22,10 +22,10 @@ from .apply import site_of
 from .cluster_file_argument import ClusterFile
 from .cluster_options import LAB_ARGUMENT, ChosenCluster
 from .file_target import target_of_file
-from .options import TEXT_OUTPUT
+from .options import TEXT_OUTPUT, Group
 
 
-@click.group()
+@click.group(cls=Group)
 def command() -> None:
     """Create, upgrade, back up, restore or delete a cluster, or show its status.
 

@@ -23,7 +23,7 @@ from moorings_core.terminal.plans import Method, PlanStep
 from .host_options import is_given
 from .node_name import node_name
 from .option_types import Seconds
-from .options import with_dry_run
+from .options import Group, with_dry_run
 
 ETC = installation.CLUSTER_FILE.parent
 DIRECTORY = click.Path(file_okay=False, resolve_path=True, path_type=Path)
@@ -37,7 +37,7 @@ MORE = click.argument("more", nargs=-1, metavar="[-- FLAGS]", type=click.UNPROCE
 RESET = click.option("--reset-flags", is_flag=True, help="discard the FLAGS of earlier installations, except --root")
 
 
-@click.group()
+@click.group(cls=Group)
 def command() -> None:
     """Install a server or a node agent on this host.
 

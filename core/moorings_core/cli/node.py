@@ -15,7 +15,7 @@ from moorings_core.terminal.plan_review import Review, announce
 
 from .cluster_options import with_lab_options
 from .host_options import is_given
-from .options import WAIT
+from .options import WAIT, Group
 from .plan_options import OF_REMOVALS, with_review, with_waivers
 
 if TYPE_CHECKING:
@@ -67,7 +67,7 @@ def _complete(context: click.Context, parameter: click.Parameter, incomplete: st
     return labs.complete(context, parameter, incomplete) if labs else []
 
 
-class _NodeGroup(click.Group):
+class _NodeGroup(Group):
     def list_commands(self, context: click.Context) -> list[str]:
         _load_labs()
         return super().list_commands(context)

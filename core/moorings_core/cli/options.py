@@ -1,6 +1,7 @@
 """Options that the verbs of all packages share. Imports only click, so that `--help` is fast."""
 
 import functools
+import sys
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -32,6 +33,15 @@ STATUS_ADDRESS = click.option(
 FROM_CLUSTER = click.option(
     "--from-cluster", is_flag=True, help="take the backend from the cluster file that the Helm chart stores, and follow its swaps"
 )
+
+
+class Group(click.Group):
+    """A group whose help wraps the summaries of its commands, which click would cut off at the end of the line."""
+
+    def add_command(self, cmd: click.Command, name: str | None = None) -> None:
+        """Add a command, with its whole first sentence as its summary."""
+        cmd.short_help = cmd.get_short_help_str(sys.maxsize)
+        super().add_command(cmd, name)
 
 
 def with_dry_run(verb: Callable[..., Any]) -> Callable[..., Any]:

@@ -33,6 +33,8 @@ def command(
 
     Servers that share a store need the same key file, so edit it by hand in that case: add the new key in second place on every server,
     then move it to first place.
+
+    Example: moorings rekey --dry-run
     """
     preview = announce_host(data, dry_run=dry_run, output=output)
     plan = rekey.prepare(data, config_file, force=force)

@@ -51,7 +51,7 @@ def command(
     cluster_uid: UUID | None = None,
     cloud_call_log: Path | None = None,
 ) -> None:
-    """Run a control plane: store, API, controllers, scheduler."""
+    """Run a control plane: store, API, controllers, scheduler. Example: moorings server --config cluster.yaml --advertise 192.0.2.10"""
     setup_logging(log_level)
     if cloud_call_log:
         call_log.enable(cloud_call_log)

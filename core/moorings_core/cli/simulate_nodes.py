@@ -30,7 +30,10 @@ from .options import FILE_OR_STDIN
 @with_server
 @click.option("--log-level", default="INFO", show_default=True, help="the lowest level to log, such as DEBUG or INFO")
 def command(config_file: Path, stages: tuple[str, ...], cluster: ChosenCluster, log_level: str) -> None:
-    """Simulate nodes against any API server until stopped. The Node objects remain, and the next run reuses them."""
+    """Simulate nodes against any API server until stopped. The Node objects remain, and the next run reuses them.
+
+    Example: moorings simulate-nodes -f cluster.yaml --kubeconfig admin.conf
+    """
     setup_logging(log_level)
     config = validate(read(config_file), str(config_file)).config
     if not config.lab.simulated:

@@ -15,6 +15,7 @@ from moorings_core.terminal.signals import ended_by_signals
 
 from .cluster_options import ChosenCluster, Verb, with_cluster
 from .option_types import Seconds, WholeSeconds
+from .options import Group
 from .plan_options import with_review, with_waivers
 from .swap_options import PARAMETERS, WAIT, checked_seconds, parameter_patch, timeout_option
 from .swap_storage import storage
@@ -36,7 +37,7 @@ RESULTS = {
 }
 
 
-@click.group("swap")
+@click.group("swap", cls=Group)
 def command() -> None:
     """Swap a backend of a running cluster, or change its parameters. The swap continues if this command is interrupted.
 

@@ -16,12 +16,12 @@ from moorings_core.values.durations import flag_seconds, with_unit
 from .admin_connection import with_server
 from .cluster_options import LAB_ARGUMENT, ChosenCluster
 from .node_name import node_name
-from .options import TABLE_OUTPUT, with_dry_run
+from .options import TABLE_OUTPUT, Group, with_dry_run
 
 MAX_TTL = 30 * 86400
 
 
-@click.group()
+@click.group(cls=Group)
 def command() -> None:
     """Create, list and delete the tokens that nodes use to join.
 
@@ -60,7 +60,7 @@ def create(context: click.Context, ttl: str, node: str | None, cluster: ChosenCl
 @with_server
 @TABLE_OUTPUT
 def list_(cluster: ChosenCluster, output: str) -> None:
-    """List the tokens, without their secrets."""
+    """List the tokens, without their secrets. Example: moorings token list"""
     rows = [("ID", "EXPIRES", "USED", "NODE")]
     entries = []
     for token in cluster.run(join_tokens.list_tokens):

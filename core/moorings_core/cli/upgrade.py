@@ -13,10 +13,10 @@ from .admin_connection import with_server
 from .cluster import report
 from .cluster_options import LAB_ARGUMENT, ChosenCluster
 from .host_options import DATA, is_given, lab_data
-from .options import TEXT_OUTPUT
+from .options import TEXT_OUTPUT, Group
 
 
-@click.group()
+@click.group(cls=Group)
 def command() -> None:
     """Prepare an upgrade to this release. Example: moorings upgrade plan"""
 

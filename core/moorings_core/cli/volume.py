@@ -10,7 +10,7 @@ from click.core import ParameterSource
 from .cluster_options import ChosenCluster, with_cluster, with_cluster_options
 from .move_options import FORCE, KEEP, NO_WAIT, TRUST_TRACKING, given
 from .option_types import Seconds
-from .options import OUTPUT, with_dry_run
+from .options import OUTPUT, Group, with_dry_run
 from .volume_backups import VERBS as BACKUP_VERBS
 from .volume_options import ANY_SECTOR_SIZE, MODES, NAMESPACE, claim_key, valid_size
 from .volume_scan import scan
@@ -18,7 +18,7 @@ from .volume_scan import scan
 READ_ALL = click.option("--read-all", is_flag=True, help="compare every byte while the pods are paused; this is the default")
 
 
-@click.group()
+@click.group(cls=Group)
 def volume() -> None:
     """Move volumes while their pods run, and back up their data. Example: moorings volume move data-db-0 --class fast"""
 
@@ -91,7 +91,10 @@ def back(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, outp
 @click.option("-n", "--namespace", default="", help="only the moves in this namespace")
 @OUTPUT
 def moves(cluster: ChosenCluster, namespace: str, output: str) -> None:
-    """List volume moves with their progress or the reason they are waiting, and the old volumes that are kept."""
+    """List volume moves with their progress or the reason they are waiting, and the old volumes that are kept.
+
+    Example: moorings volume moves -n shop
+    """
     from moorings_core.operations.volumes import verbs
 
     cluster.run(lambda client: verbs.show(client, namespace, output))
@@ -104,7 +107,10 @@ def moves(cluster: ChosenCluster, namespace: str, output: str) -> None:
 @with_dry_run
 @click.option("--timeout", type=Seconds(), default=120.0, show_default=True, help="how long to wait for the move to stop")
 def cancel(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, output: str, timeout: float) -> None:
-    """Cancel the move of a claim. If it has not switched yet, the claim keeps its volume and the new volume is deleted."""
+    """Cancel the move of a claim. If it has not switched yet, the claim keeps its volume and the new volume is deleted.
+
+    Example: moorings volume cancel data-db-0
+    """
     from moorings_core.operations.volumes import verbs
 
     preview = cluster.announce(dry_run=dry_run, output=output)

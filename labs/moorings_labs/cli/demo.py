@@ -18,6 +18,8 @@ def demo(name: str, platforms: tuple[str, ...] = ()) -> None:
     """Create a three-node lab and demonstrate it.
 
     It needs kubectl, and downloads nothing. The lab keeps running until `moorings down demo`.
+
+    Example: moorings demo
     """
     from moorings_labs.bundled import shop_demo
     from moorings_labs.bundled.demo import main

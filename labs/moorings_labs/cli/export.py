@@ -8,13 +8,13 @@ from pathlib import Path
 
 import click
 
-from moorings_core.cli.options import with_dry_run
+from moorings_core.cli.options import Group, with_dry_run
 from moorings_core.terminal.plans import Method, PlanStep
 
 from .lab_argument import with_lab, with_lab_argument
 
 
-@click.group()
+@click.group(cls=Group)
 def export() -> None:
     """Write a lab's logs to a directory, or its context to your kubeconfig. Example: moorings export logs"""
 

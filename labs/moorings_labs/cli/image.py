@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorings_core.cli.options import OUTPUT
+from moorings_core.cli.options import OUTPUT, Group
 
 from .lab_argument import with_lab_options
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from moorings_core.terminal.output import Row
 
 
-@click.group()
+@click.group(cls=Group)
 def image() -> None:
     """Bring your own images into a lab. Example: moorings image load web:dev"""
 

@@ -12,7 +12,7 @@ from . import image, load_requests
 from .lab_argument import one_of, with_lab_options
 
 
-@click.command()
+@click.command(hidden=True)
 @click.argument("images", nargs=-1, required=True, metavar="IMAGE... | URL")
 @with_lab_options
 @OUTPUT

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 @click.command()
 @OUTPUT
 def verify(output: str) -> None:
-    """List resources that deleted labs have left on this machine. Exit code 1: something was found."""
+    """List resources that deleted labs have left on this machine. Exit code 1: something was found. Example: moorings verify"""
     from moorings_core.terminal.output import show
     from moorings_core.terminal.progress import say
     from moorings_labs.host import leak_check
