@@ -19,6 +19,7 @@ from moorings_core.ports import flows
 from moorings_core.ports.errors import Forbidden, MooringsError, NotFound, ServerTimeout, ServiceUnavailable
 from moorings_core.ports.flows import Flow, Record
 from moorings_core.ports.objects import Resource
+from moorings_core.terminal.output import folded, line_width, printable
 
 from . import peer_names
 
@@ -110,7 +111,7 @@ class Printer:
     def _print_heading(self) -> None:
         """The flows of one node may come before another node has answered."""
         if self._needs_heading:
-            print(COLUMNS.format(*HEADINGS), flush=True)
+            print(folded(COLUMNS.format(*HEADINGS), line_width()), flush=True)
         self._needs_heading = False
 
     def _report_node(self, node: str, problem: str) -> None:
@@ -138,7 +139,7 @@ async def _may_watch_all(client: HttpClient) -> bool:
 def _row(flow: Flow) -> str:
     clock = datetime.fromisoformat(flow["time"]).astimezone().time().isoformat("milliseconds")
     line = COLUMNS.format(clock, flow["verdict"], flow["direction"].lower(), flow["protocol"], *peer_names.endpoints(flow), flow["reason"])
-    return "".join(character if character.isprintable() else "?" for character in line)
+    return folded(printable(line), line_width())
 
 
 def _note(text: str) -> None:

@@ -1,4 +1,4 @@
-"""The outcome of `moorings simulate`: as a JSON document, and from that as text and as a picture. Pure."""
+"""The outcome of `moorings simulate`: as a JSON document, and from that as text and as a picture."""
 
 from __future__ import annotations
 

@@ -1,10 +1,10 @@
-"""Tables and durations for people. Pure."""
+"""Tables and durations for people."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
-from moorings_core.terminal.output import aligned
+from moorings_core.terminal.output import aligned, line_width
 
 from .svg import printable
 
@@ -16,7 +16,7 @@ MAX_ROWS = 20
 def table(header: Sequence[str], rows: Sequence[Sequence[object]]) -> list[str]:
     """Return aligned lines and an empty one; nothing without rows."""
     cells = [[printable(f"{cell:,}" if isinstance(cell, int) else str(cell)) for cell in row] for row in (header, *rows[:MAX_ROWS])]
-    lines = aligned(cells)
+    lines = aligned(cells, line_width())
     return [*lines, *([f"and {len(rows) - MAX_ROWS:,} more: -o json has all"] if len(rows) > MAX_ROWS else ()), ""] if rows else []
 
 

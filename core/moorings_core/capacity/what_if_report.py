@@ -1,4 +1,4 @@
-"""The answer of `moorings what-if`: as a JSON document, and from that as text and as a picture. Pure."""
+"""The answer of `moorings what-if`: as a JSON document, and from that as text and as a picture."""
 
 from __future__ import annotations
 

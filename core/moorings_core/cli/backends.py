@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+import re
 
 import click
 
-from .options import OUTPUT
+from moorings_core.terminal.output import UNLIMITED, Row, line_width, show
 
-if TYPE_CHECKING:
-    from moorings_core.terminal.output import Row
+from .options import OUTPUT
 
 
 @click.command()
@@ -20,8 +19,6 @@ def backends(name: str | None, output: str) -> None:
 
     Example: moorings backends image
     """
-    from moorings_core.terminal.output import show
-
     if name is None:
         rows = _installed()
         show(output, {"backends": rows}, rows, ["section", "name", "meaning"])
@@ -30,10 +27,30 @@ def backends(name: str | None, output: str) -> None:
     if output in ("table", "wide"):
         for path, listed in found.items():
             click.echo(f"{path}:" if listed else f"{path}: {name} takes none")
-            show(output, {}, listed, ["name", "type", "default", "meaning"])
+            _show_parameters([_with_short_type(row, listed) for row in listed])
         return
     rows = [{"path": path, **row} for path, listed in found.items() for row in listed]
     show(output, {"backend": name, "parameters": rows}, rows, ["name"])
+
+
+def _show_parameters(rows: list[Row]) -> None:
+    """A terminal has no room for three columns of prose, so there the type and the default follow the meaning."""
+    if line_width() == UNLIMITED:
+        show("table", {}, rows, ["name", "type", "default", "meaning"])
+        return
+    show("table", {}, [row | {"meaning": _description(row)} for row in rows], ["name", "meaning"])
+
+
+def _description(row: Row) -> str:
+    default = "" if row["default"] == "-" else f"; default: {row['default']}"
+    return f"{row['meaning']} [{row['type']}{default}]"
+
+
+def _with_short_type(row: Row, rows: list[Row]) -> Row:
+    """Leave the fields out of a parameter's type if they have rows of their own."""
+    prefixes = (f"{row['name']}.", f"{row['name']}[].")
+    has_field_rows = any(str(other["name"]).startswith(prefixes) for other in rows)
+    return row | {"type": re.sub(r"\{.*\}", "mapping", str(row["type"]))} if has_field_rows else row
 
 
 def _installed() -> list[Row]:

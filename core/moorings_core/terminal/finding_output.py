@@ -9,7 +9,7 @@ from typing import Any
 
 from moorings_core.ports.findings import Finding, Verdict
 
-from .output import aligned
+from .output import aligned, line_width
 
 SHOWN_FAILURES = 4
 ADVICE_INDENT = " " * 16
@@ -51,7 +51,7 @@ class Layout:
 
     def _text(self, findings: Sequence[Finding]) -> str:
         headings = [self.heading] if self.heading else []
-        table = aligned([*headings, *self._rows(findings)])
+        table = aligned([*headings, *self._rows(findings)], line_width())
         paragraphs = table[: len(headings)]
         for row, finding in zip(table[len(headings) :], findings, strict=True):
             paragraphs.append(row)

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from moorings_core.ports.objects import Object
 
-from .output import printable
+from .output import UNLIMITED, folded, printable
 from .plans import Method, Plan, PlanStep
 
 LINE_WIDTH = 120
@@ -14,8 +14,8 @@ COLUMN_WIDTH = 48
 """A longer cell does not widen its column"""
 
 
-def plan_text(plan: Plan) -> str:
-    """Return a row for each step. A single short detail stands in its row, and others below it."""
+def plan_text(plan: Plan, limit: int = UNLIMITED) -> str:
+    """Return a row for each step, at most `limit` wide. A single short detail stands in its row, and others below it."""
     if not plan.steps:
         return plan.unchanged
     subject_width = _width(step.subject for step in plan.steps)
@@ -24,10 +24,10 @@ def plan_text(plan: Plan) -> str:
     for step in plan.steps:
         row = f"  {step.subject:<{subject_width}}  {step.change:<{change_width}}  {_how(step):<7}"
         details = _details(step)
-        if len(details) == 1 and len(row) + len(details[0]) < LINE_WIDTH:
+        if len(details) == 1 and len(row) + len(details[0]) < min(LINE_WIDTH, limit - 1):
             lines.append(f"{row}  {details[0]}")
         else:
-            lines.append(row.rstrip())
+            lines += folded(printable(row.rstrip()), limit).splitlines()
             lines += [f"    {detail}" for detail in details]
     return "\n".join(map(printable, lines))
 

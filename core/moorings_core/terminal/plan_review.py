@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from .output import printable
+from .output import line_width, printable
 from .plan_output import plan_json, plan_text
 from .plans import Plan, PlanRefused, PlanStep
 from .progress import say
@@ -36,7 +36,7 @@ class Review:
 
     def show(self, plan: Plan) -> None:
         """Print a plan."""
-        if text := json.dumps(plan_json(plan), indent=2) if self.output == "json" else plan_text(plan):
+        if text := json.dumps(plan_json(plan), indent=2) if self.output == "json" else plan_text(plan, line_width()):
             self.write(text)
 
     def report(self, text: str) -> None:

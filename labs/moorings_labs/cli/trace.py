@@ -12,7 +12,7 @@ import click
 
 from moorings_core.cli.cluster_options import ChosenCluster, Default, with_cluster_options
 from moorings_core.cli.options import TEXT_OUTPUT
-from moorings_core.terminal.output import printable
+from moorings_core.terminal.output import folded, line_width, printable
 
 from .instrument_options import NAMESPACE, seconds
 from .lab_argument import Verb, names, resolve, with_lab_options
@@ -150,7 +150,11 @@ def _observe_packet(lab: str, source: str, destination: str, protocol: str, outp
     result = Cluster(lab).trace(source, destination, protocol=protocol, **options)
     if output != "json":
         click.echo(f"observed, with a real packet in lab {lab}", err=True)  # scripts read standard output by line
-    click.echo(json.dumps({**asdict(result), "evidence": "observed"}, indent=2) if output == "json" else str(result))
+    click.echo(
+        json.dumps({**asdict(result), "evidence": "observed"}, indent=2)
+        if output == "json"
+        else folded(str(result), line_width(), indent=14)
+    )
     raise SystemExit(0 if result else 1)
 
 
@@ -236,5 +240,5 @@ def reachability(
     from moorings_labs.cluster import Cluster
 
     matrix = Cluster(resolve(name)).reachability(sources or None, destinations or None, ports, **options)
-    click.echo(json.dumps({"cells": [asdict(cell) for cell in matrix]}, indent=2) if output == "json" else str(matrix))
+    click.echo(json.dumps({"cells": [asdict(cell) for cell in matrix]}, indent=2) if output == "json" else matrix.text(line_width()))
     raise SystemExit(0 if all(cell.outcome == expect for cell in matrix) else 1)

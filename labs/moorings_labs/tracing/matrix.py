@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import get_args
 
-from moorings_core.terminal.output import aligned
+from moorings_core.terminal.output import UNLIMITED, aligned
 
 from .destinations import parse_port, split_port
 from .result import Outcome
@@ -75,14 +75,28 @@ class Matrix:
         return all(cell.outcome == "reached" for cell in self.cells)
 
     def __repr__(self) -> str:
-        return "\n\n".join(self._table(port) for port in dict.fromkeys(cell.port for cell in self.cells))
+        return self.text()
 
-    def _table(self, port: str) -> str:
+    def text(self, width: int = UNLIMITED) -> str:
+        """Return a table for each port. Destinations that don't fit into `width` columns continue in another table."""
+        return "\n\n".join(self._table(port, width) for port in dict.fromkeys(cell.port for cell in self.cells))
+
+    def _table(self, port: str, width: int) -> str:
         outcomes = {(cell.source, cell.destination): cell.outcome for cell in self.cells if cell.port == port}
         sources = dict.fromkeys(source for source, _ in outcomes)
         destinations = dict.fromkeys(destination for _, destination in outcomes)
         rows = [[port, *destinations], *([source, *(outcomes[source, name] for name in destinations)] for source in sources)]
-        return "\n".join(aligned([[word.removeprefix("default/") for word in row] for row in rows]))
+        return _split_table([[word.removeprefix("default/") for word in row] for row in rows], width)
 
     def _means(self, text: str, name: str) -> bool:
         return name in self.aliases[text] if text in self.aliases else text == "*" or f"/{name}".endswith(f"/{text}")
+
+
+def _split_table(rows: list[list[str]], width: int) -> str:
+    lines = aligned(rows)
+    if max(map(len, lines)) <= width or len(rows[0]) <= 2:
+        return "\n".join(lines)
+    middle = len(rows[0]) // 2 + 1
+    left = [row[:middle] for row in rows]
+    right = [[row[0], *row[middle:]] for row in rows]
+    return f"{_split_table(left, width)}\n\n{_split_table(right, width)}"

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import Literal
 
-from moorings_core.terminal.output import aligned
+from moorings_core.terminal.output import aligned, printable
 
 Outcome = Literal["reached", "refused", "dropped"]
 Cause = Literal[
@@ -81,7 +81,7 @@ class Trace:
                 lines.append(title if len(times) == len(hops) else f"{title}, without {len(hops) - len(times)} repeated hops")
                 lines += aligned([(f"{milliseconds:9.2f} ms", *row) for row, milliseconds in times.items()])
         lines += [*(f"note: {note}" for note in self.notes), self._verdict()]
-        return "\n".join("".join(sign if sign.isprintable() else "?" for sign in line) for line in lines)
+        return "\n".join(map(printable, lines))
 
     def _verdict(self) -> str:
         return f"{self.outcome} {self.drop or ''}".rstrip()

@@ -37,3 +37,9 @@ def test_a_name_that_several_sections_have_is_shown_for_each():
 def test_an_unknown_name_is_refused_with_the_installed_ones():
     with pytest.raises(UnknownBackend, match=r"'vxln'.*vxlan"):
         printed("vxln")
+
+
+@pytest.mark.parametrize("name", ["metal", "routed"])
+def test_the_table_does_not_repeat_fields_that_have_their_own_rows(name):
+    assert ["bgp", "mapping"] in [line.split()[:2] for line in printed(name).splitlines()]
+    assert "{asn, nodeASNs" in printed(name, "-o", "json")
