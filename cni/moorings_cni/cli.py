@@ -16,6 +16,7 @@ from moorings_core.cli.cluster_options import (
 )
 from moorings_core.cli.options import (
     FROM_CLUSTER,
+    LOG_LEVEL,
     STATUS_ADDRESS,
     TABLE_OUTPUT,
     TEXT_OUTPUT,
@@ -66,7 +67,7 @@ def cni() -> None:
 @click.option("--node-ip", "addresses", multiple=True, help="with --kubeconfig: the node's addresses, IPv4 first; default: the Node's")
 @click.option("--backend", default="vxlan", show_default=True, help="with --kubeconfig: the transport to other nodes")
 @click.option("--cloud-metadata", is_flag=True, help="with --kubeconfig: let pods reach the cloud's metadata service")
-@click.option("--log-level", default="INFO", show_default=True, help="the lowest level to log, such as DEBUG or INFO")
+@LOG_LEVEL
 @click.option("--cleanup", is_flag=True, help="remove the plugin, its tunnel, routes and rules from this machine, and exit")
 @with_dry_run
 @FROM_CLUSTER

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, cast
 
 import click
 
-from moorings_core.cli.options import STATUS_ADDRESS
+from moorings_core.cli.options import LOG_LEVEL, STATUS_ADDRESS
 
 if TYPE_CHECKING:
     from .ceph.driver import CephDriver
@@ -37,7 +37,7 @@ PATH = click.Path(path_type=Path)
 @click.option("--kubeconfig", type=PATH, help="for cloud disks: the kubeconfig for reading the Node; default: the pod's service account")
 @click.option("--provider-id", default="", help="for cloud disks: the ID of this machine; default: spec.providerID of the Node")
 @click.option("--parameter", "parameters", multiple=True, metavar="NAME=VALUE", help="parameter of the pool; see docs/guides/storage.md")
-@click.option("--log-level", default="INFO", show_default=True, help="the lowest level to log, such as DEBUG or INFO")
+@LOG_LEVEL
 @STATUS_ADDRESS
 def csi(
     endpoint: str,

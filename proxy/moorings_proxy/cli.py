@@ -7,16 +7,17 @@ from pathlib import Path
 
 import click
 
-from moorings_core.cli.options import FROM_CLUSTER, STATUS_ADDRESS, refuse_with_from_cluster, with_dry_run
+from moorings_core.cli.options import EXISTING_FILE, FROM_CLUSTER, LOG_LEVEL, STATUS_ADDRESS, refuse_with_from_cluster, with_dry_run
 from moorings_core.terminal.plan_review import announce_host
 from moorings_core.terminal.plans import Method, PlanStep
 
-PATH = click.Path(exists=True, dir_okay=False, path_type=Path)
 ROOT = Path("/var/lib/moorings/proxy")
 
 
 @click.command("proxy")
-@click.option("--kubeconfig", type=PATH, help="a kubeconfig with the permissions of system:kube-proxy; default: the pod's service account")
+@click.option(
+    "--kubeconfig", type=EXISTING_FILE, help="a kubeconfig with the permissions of system:kube-proxy; default: the pod's service account"
+)
 @click.option("--backend", default="nftables", show_default=True, help="the proxy backend; `moorings backends` lists them")
 @click.option(
     "--hostname-override", "node", default=socket.gethostname, show_default="the host's name", help="the name of this machine's Node"
@@ -27,7 +28,7 @@ ROOT = Path("/var/lib/moorings/proxy")
 @click.option("--bind-address", default="", help="the node's address if its Node object does not exist; default: the Node's InternalIPs")
 @click.option("--cgroup", default="", help="parent cgroup of the node's pods (backend ebpf)  [default: the root]")
 @click.option("--cleanup", is_flag=True, help="remove the backend's rules from the kernel and exit")
-@click.option("--log-level", default="INFO", show_default=True, help="the lowest level to log, such as DEBUG or INFO")
+@LOG_LEVEL
 @with_dry_run
 @click.option("--pod-sockets", is_flag=True, help="translate TCP sockets in pods too (backend ebpf); breaks service meshes")
 @FROM_CLUSTER
@@ -35,7 +36,9 @@ ROOT = Path("/var/lib/moorings/proxy")
     "--root", type=click.Path(path_type=Path), default=ROOT, show_default=True, help="with --from-cluster: directory for persistent state"
 )
 @STATUS_ADDRESS
-@click.option("--dns-config", type=PATH, help="also serve cluster DNS, with services.dns of this cluster file; edits apply at once")
+@click.option(
+    "--dns-config", type=EXISTING_FILE, help="also serve cluster DNS, with services.dns of this cluster file; edits apply at once"
+)
 def proxy(
     kubeconfig: Path | None,
     backend: str,

@@ -15,14 +15,13 @@ import click
 
 from moorings_core.cli.cluster_options import CONTEXT, LAB_ARGUMENT, LAB_OPTION, USER_KUBECONFIG, ChosenCluster, Default, take_cluster
 from moorings_core.cli.cluster_options import choosing_cluster as choosing_cluster
-from moorings_core.cli.options import DRY_RUN, STATUS_ADDRESS, TABLE_OUTPUT, Group
+from moorings_core.cli.options import DRY_RUN, EXISTING_FILE, LOG_LEVEL, STATUS_ADDRESS, TABLE_OUTPUT, Group
 from moorings_core.entry_points import entry_points
 from moorings_core.terminal.plan_review import announce
 
 if TYPE_CHECKING:
     from moorings_cloud.engine.permissions import Role
 
-FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 Verb = Callable[..., Any]
 
 
@@ -34,7 +33,9 @@ def of_cluster(verb: Verb) -> Verb:
         chosen = take_cluster(options, Default.USER_KUBECONFIG)
         return verb(*words, chosen=chosen, **options)
 
-    found = click.option("--config", type=FILE, help="a cluster file with a `cloud` section; default: the cluster's stored file")(called)
+    found = click.option("--config", type=EXISTING_FILE, help="a cluster file with a `cloud` section; default: the cluster's stored file")(
+        called
+    )
     return LAB_ARGUMENT(LAB_OPTION(USER_KUBECONFIG(CONTEXT(found))))
 
 
@@ -187,12 +188,12 @@ def permissions(name: str, role: Role) -> None:
 
 
 @cloud.command()
-@click.option("--kubeconfig", type=FILE, help="the cluster's kubeconfig; default: the pod's service account")
-@click.option("--config", type=FILE, required=True, help="a cluster file with a `cloud` section")
+@click.option("--kubeconfig", type=EXISTING_FILE, help="the cluster's kubeconfig; default: the pod's service account")
+@click.option("--config", type=EXISTING_FILE, required=True, help="a cluster file with a `cloud` section")
 @click.option(
     "--leader-elect/--no-leader-elect", default=True, show_default=True, help="use leader election, so that only one replica is active"
 )
-@click.option("--log-level", default="INFO", show_default=True, help="the lowest level to log, such as DEBUG or INFO")
+@LOG_LEVEL
 @STATUS_ADDRESS
 def run(kubeconfig: Path | None, config: Path, leader_elect: bool, log_level: str, status_address: str = "") -> None:
     """Run the cloud's controllers for any Kubernetes cluster, in place of upstream's cloud-controller-manager, until SIGTERM.
@@ -211,7 +212,7 @@ def run(kubeconfig: Path | None, config: Path, leader_elect: bool, log_level: st
 
 
 @cloud.command()
-@click.option("--kubeconfig", type=FILE, help="the cluster's kubeconfig; default: the pod's service account")
+@click.option("--kubeconfig", type=EXISTING_FILE, help="the cluster's kubeconfig; default: the pod's service account")
 @click.option("--node-name", required=True, help="the name of this machine's Node")
 @click.option(
     "--run", "directory", type=click.Path(path_type=Path), default="/run/moorings-speaker", show_default=True, help="directory for sockets"

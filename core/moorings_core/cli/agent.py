@@ -19,6 +19,7 @@ from moorings_core.restarts.reexec import RestartDue, reap_inherited_children, r
 from moorings_core.supervise import until_stopped
 
 from .node_name import node_name
+from .options import LOG_LEVEL
 
 PATH = click.Path(path_type=Path)
 RESOLV_CONF = Path("/etc/resolv.conf")
@@ -80,7 +81,7 @@ def _taints(context: click.Context, parameter: click.Parameter, texts: tuple[str
     envvar="MOORINGS_AGENT_RESOLV_CONF",
     help="the file that lists upstream DNS servers, unless services.dns.resolvConf is set",
 )
-@click.option("--log-level", default="INFO", show_default=True, help="the lowest level to log, such as DEBUG or INFO")
+@LOG_LEVEL
 def command(
     credentials: Path,
     node_name: str,

@@ -4,17 +4,16 @@ from __future__ import annotations
 
 import functools
 import re
-from pathlib import Path
 from typing import Any
 
 import click
 
 from .cluster_options import Verb, with_cluster_options
 from .option_types import WholeSeconds
+from .options import EXISTING_FILE
 from .volume_options import claim_key
 
 PERIODS = {"last": "backups", "hourly": "hours", "daily": "days", "weekly": "weeks", "monthly": "months", "yearly": "years"}
-FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 NO_WAIT = click.option("--wait/--no-wait", default=True, help="wait for the result; the operation continues without this command")
 MAX_PAUSE = click.option(
     "--max-pause", type=WholeSeconds(1, 86400), help="fail rather than pause pods for longer; default: 5m for a set of claims"
@@ -34,7 +33,7 @@ def with_repository(flag: str, default: str) -> Verb:
         ),
         click.option(
             "--password-file",
-            type=FILE,
+            type=EXISTING_FILE,
             help="a file with the repository's password; needed the first time a namespace uses the repository",
         ),
         click.option("--endpoint", metavar="URL", default="", help="the URL of the S3 service; default: $AWS_ENDPOINT_URL, or AWS"),
@@ -42,7 +41,7 @@ def with_repository(flag: str, default: str) -> Verb:
         click.option(
             "--credentials-secret", metavar="NAME", default="", help="a Secret with the S3 access keys; default: from $AWS_ACCESS_KEY_ID"
         ),
-        click.option("--ca-file", type=FILE, help="the certificate authority of the S3 service"),
+        click.option("--ca-file", type=EXISTING_FILE, help="the certificate authority of the S3 service"),
     )
 
     def decorate(verb: Verb) -> Verb:

@@ -11,16 +11,15 @@ import click
 from moorings_core.terminal.progress import say
 
 from .option_types import ChoiceWithSynonyms
-from .options import STATUS_ADDRESS, Group
+from .options import EXISTING_FILE, STATUS_ADDRESS, Group
 from .swap_options import timeout_option
 
 if TYPE_CHECKING:
     from moorings_core.client.http import HttpClient
     from moorings_core.swaps.backend_swap import Spec
 
-FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
-KUBECONFIG = click.option("--kubeconfig", type=FILE, help="the cluster's kubeconfig; default: the pod's service account")
-CONFIG = click.option("--config", type=FILE, required=True, help="the cluster file that the chart has rendered")
+KUBECONFIG = click.option("--kubeconfig", type=EXISTING_FILE, help="the cluster's kubeconfig; default: the pod's service account")
+CONFIG = click.option("--config", type=EXISTING_FILE, required=True, help="the cluster file that the chart has rendered")
 PORTS = click.option(
     "--port",
     "ports",

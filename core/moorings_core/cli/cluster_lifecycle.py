@@ -18,12 +18,11 @@ from moorings_core.terminal.progress import say
 from moorings_core.terminal.signals import ended_by_signals
 
 from .option_types import WholeSeconds
-from .options import FILE_OR_STDIN
+from .options import EXISTING_FILE, FILE_OR_STDIN
 from .plan_options import with_review, with_waivers
 
 MACHINE_SECONDS = 300
 GLIBCS = [f"2.{minor}" for minor in range(OLDEST_GLIBC, 60)]
-EXISTING_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 NEW_FILE = click.Path(dir_okay=False, path_type=Path)
 FILE = click.option("-f", "--file", type=FILE_OR_STDIN, required=True, help="the cluster file, which must have a `machines` section")
 BUNDLES = click.option(

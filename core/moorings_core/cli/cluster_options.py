@@ -16,6 +16,7 @@ from click.core import ParameterSource
 
 from .cluster_choice import ChosenCluster as ChosenCluster
 from .cluster_choice import Default as Default
+from .options import EXISTING_FILE
 
 Verb = Callable[..., Any]
 
@@ -40,7 +41,6 @@ LAB_OPTION = click.option(
 )
 LAB_ARGUMENT = click.argument("lab", required=False, metavar="[LAB]", shell_complete=_complete_lab)
 KUBECONFIG_HELP = "the cluster's kubeconfig; default: $KUBECONFIG"
-EXISTING_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 KUBECONFIG = click.option("--kubeconfig", "kubeconfig_file", type=EXISTING_FILE, help=KUBECONFIG_HELP)
 USER_KUBECONFIG = click.option("--kubeconfig", type=EXISTING_FILE, help=f"{KUBECONFIG_HELP} or ~/.kube/config")
 CONTEXT = click.option("--context", "context_name", metavar="NAME", allow_from_autoenv=False, help="the context of the kubeconfig")

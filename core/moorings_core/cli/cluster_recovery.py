@@ -14,9 +14,9 @@ from moorings_core.terminal.plan_review import Review
 from moorings_core.terminal.signals import ended_by_signals
 
 from .backup_options import MAX_PAUSE, valid_id
-from .cluster_lifecycle import BUNDLES, CHECK, CHECK_IMAGE, EXISTING_FILE, FILE, TIMEOUT, as_progress, report_kubeconfig
+from .cluster_lifecycle import BUNDLES, CHECK, CHECK_IMAGE, FILE, TIMEOUT, as_progress, report_kubeconfig
 from .cluster_options import Verb
-from .options import OUTPUT
+from .options import EXISTING_FILE, OUTPUT
 from .plan_options import with_review, with_waivers
 
 if TYPE_CHECKING:

@@ -11,6 +11,7 @@ from click.core import ParameterSource
 from moorings_core.config import installation
 
 from .cluster_choice import ChosenCluster
+from .options import EXISTING_FILE
 
 
 def is_given(name: str) -> bool:
@@ -41,6 +42,6 @@ DATA = click.option(
 CONFIG = click.option(
     "--config",
     "config_file",
-    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    type=EXISTING_FILE,
     help="the server's cluster file; default: the installed server's file",
 )

@@ -23,7 +23,7 @@ from moorings_core.terminal.plans import Method, PlanStep
 from .host_options import is_given
 from .node_name import node_name
 from .option_types import Seconds
-from .options import Group, with_dry_run
+from .options import EXISTING_FILE, Group, with_dry_run
 
 ETC = installation.CLUSTER_FILE.parent
 DIRECTORY = click.Path(file_okay=False, resolve_path=True, path_type=Path)
@@ -46,7 +46,7 @@ def command() -> None:
 
 
 @command.command()
-@click.option("--config", type=click.Path(exists=True, dir_okay=False, path_type=Path), help=f"the cluster file; it is copied to {ETC}")
+@click.option("--config", type=EXISTING_FILE, help=f"the cluster file; it is copied to {ETC}")
 @click.option("--data", type=DIRECTORY, default=installation.SERVER_DATA, show_default=True, help="the data directory")
 @click.option("--advertise", help="the address at which nodes and pods reach this server; default: the default route's address")
 @FOREGROUND

@@ -10,6 +10,7 @@ import click
 
 from .option_types import ChoiceWithSynonyms, Seconds
 
+EXISTING_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 FILE_OR_STDIN = click.Path(exists=True, dir_okay=False, allow_dash=True, path_type=Path)
 OUTPUT = click.option(
     "-o",
@@ -27,6 +28,7 @@ TEXT_OUTPUT = click.option(
 TABLE_OUTPUT = click.option(
     "-o", "--output", type=ChoiceWithSynonyms("table", "json", text="table"), default="table", show_default=True, help="the output format"
 )
+LOG_LEVEL = click.option("--log-level", default="INFO", show_default=True, help="the lowest level to log, such as DEBUG or INFO")
 STATUS_ADDRESS = click.option(
     "--status-address", default="", metavar="ADDRESS:PORT", help="serve /livez, /readyz and /metrics on this address"
 )

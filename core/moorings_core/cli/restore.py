@@ -13,11 +13,11 @@ from moorings_core.terminal.plan_review import announce_host
 from moorings_core.terminal.plans import Method, PlanStep
 
 from .host_options import CONFIG, DATA
-from .options import with_dry_run
+from .options import EXISTING_FILE, with_dry_run
 
 
 @click.command()
-@click.argument("file", type=click.Path(exists=True, dir_okay=False, path_type=Path))
+@click.argument("file", type=EXISTING_FILE)
 @DATA
 @CONFIG
 @with_dry_run

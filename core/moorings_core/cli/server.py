@@ -14,9 +14,11 @@ from moorings_core.restarts import code_stamp
 from moorings_core.server.main import Identity, run_server
 from moorings_core.values.names import certificate_name
 
+from .options import EXISTING_FILE, LOG_LEVEL
+
 
 @click.command()
-@click.option("--config", "config_file", type=click.Path(exists=True, dir_okay=False, path_type=Path), help="the cluster file")
+@click.option("--config", "config_file", type=EXISTING_FILE, help="the cluster file")
 @click.option(
     "--data",
     type=click.Path(file_okay=False, path_type=Path),
@@ -35,7 +37,7 @@ from moorings_core.values.names import certificate_name
     help="an additional DNS name or address in the server's certificate; may be repeated",
 )
 @click.option("--cluster-uid", type=click.UUID, help="the UID of a new cluster, which its kube-system namespace gets; default: random")
-@click.option("--log-level", default="INFO", show_default=True, help="the lowest level to log, such as DEBUG or INFO")
+@LOG_LEVEL
 @click.option(
     "--cloud-call-log",
     type=click.Path(dir_okay=False, path_type=Path),

@@ -18,7 +18,7 @@ from moorings_core.supervise import until_stopped
 
 from .admin_connection import with_server
 from .cluster_options import LAB_ARGUMENT, ChosenCluster
-from .options import FILE_OR_STDIN
+from .options import FILE_OR_STDIN, LOG_LEVEL
 
 
 @click.command()
@@ -28,7 +28,7 @@ from .options import FILE_OR_STDIN
 @click.option("--stages", multiple=True, type=click.Path(exists=True), help="a file or directory with kwok's Stage objects; repeatable")
 @LAB_ARGUMENT
 @with_server
-@click.option("--log-level", default="INFO", show_default=True, help="the lowest level to log, such as DEBUG or INFO")
+@LOG_LEVEL
 def command(config_file: Path, stages: tuple[str, ...], cluster: ChosenCluster, log_level: str) -> None:
     """Simulate nodes against any API server until stopped. The Node objects remain, and the next run reuses them.
 
