@@ -84,7 +84,7 @@ def test_exit_codes(words, code):
 def test_help_describes_every_command():
     lines = run([*MOORINGS, "--help"]).stdout.splitlines()
     verbs = {line.split()[0]: line.split(maxsplit=1)[1] for line in lines if line.startswith("  ") and len(line.split(maxsplit=1)) == 2}
-    expected = "up down status kubeconfig load exec logs node swap doctor verify server agent"
+    expected = "up down status kubeconfig image traffic exec logs node swap doctor verify server agent"
     assert set(expected.split()) <= verbs.keys()
     for verb in expected.split():
         assert len(verbs[verb].split()) > 2, verb
