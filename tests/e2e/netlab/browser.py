@@ -43,6 +43,7 @@ class Browser:
         self._session += "/" + self._post("", capabilities={"alwaysMatch": capabilities})["sessionId"]
 
     def open(self, url):
+        self._post("/url", url="about:blank")  # until it is left, a dashboard's page keeps polling, and logs each failure
         self.errors()
         self._post("/url", url=url)
 
