@@ -2,38 +2,24 @@
 
 from __future__ import annotations
 
-import math
 import sys
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, TypeVar
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from moorings_core.cli.option_types import ChoiceWithSynonyms, Percent, Seconds, WholePercent, WholeSeconds
 from moorings_core.cli.options import OUTPUT, WAIT, with_dry_run
-from moorings_core.values.durations import with_unit
+from moorings_core.compatibility.moved_modules import names_moved_to
+from moorings_labs.faults.keywords import OPTIONS_BY_KIND, Choice, Number, Option, flag
 
-from .instrument_options import parse_seconds
-from .lab_argument import announce_lab, complete_nodes, one_of, resolve, target_of, with_lab, with_lab_options
+from .lab_argument import Verb, announce_lab, complete_nodes, one_of, resolve, target_of, with_lab, with_lab_options
 
 if TYPE_CHECKING:
-    from moorings_labs.faults.planning import Request
     from moorings_labs.lab import Lab
 
-F = TypeVar("F", bound=Callable[..., None])
-PROGRAMS = click.Choice(["server", "agent", "containerd", "ceph-mon", "ceph-osd", "ceph-mds"], case_sensitive=False)
-PROGRAM = click.option("--program", type=PROGRAMS, help="affect only this program; default: the whole node")
-PEER = click.option(
-    "--peer",
-    default="",
-    metavar="TARGET",
-    help="affect only traffic with this target or address range; default: all traffic, including this machine's",
-)
-PORT = click.option("--port", help="affect only traffic to and from these ports, such as 5432, udp/53 or 80,8000-8099")
-EVERY = click.option(
-    "--every", type=Seconds(0.1, 86400), help="flap with this period: the fault is on for its first half, and off for the second"
-)
-ONE_WAY = click.option("--one-way", is_flag=True, help="affect only the packets that the target sends")
 NETWORK_KINDS = (
     *("partition", "reject", "reset", "loss", "delay", "rate", "corrupt", "duplicate", "reorder"),
     *("dns", "black-hole", "mtu", "link-down"),
@@ -45,22 +31,11 @@ SECTIONS = {
     "Faults of moorings' own internals": ("truncate", "flush"),
 }
 KINDS = tuple(kind for kinds in SECTIONS.values() for kind in kinds)
-MAX_SKEW_SECONDS = 20 * 365 * 86400
-MAX_DURATION_DAYS = 30
+_WHOLE_TYPES: dict[str, type] = {"": click.IntRange, "%": WholePercent, "s": WholeSeconds}
+_FRACTIONAL_TYPES: dict[str, type] = {"%": Percent, "s": Seconds}
 
 
 class _Verbs(click.Group):
-    def parse(self, lab: str, kind: str, words: list[str]) -> tuple[Lab, Request]:
-        """Return what the arguments of a verb ask for, without running it. Raises MooringsError."""
-        from moorings_labs.faults.processes import FaultError
-
-        try:
-            with self.commands[kind].make_context(kind, [*words, f"--name={lab}"], help_option_names=[]) as context:
-                arguments = {name: value for name, value in context.params.items() if name not in ("kubeconfig_file", "context_name")}
-                return _request(kind, **arguments)
-        except click.ClickException as error:
-            raise FaultError(error.format_message()) from None
-
     def format_commands(self, context: click.Context, formatter: click.HelpFormatter) -> None:
         for title, names in {"Commands": ("list", "heal"), **SECTIONS}.items():
             with formatter.section(title):
@@ -76,50 +51,28 @@ def fault() -> None:
     """
 
 
-def _seconds(context: click.Context, parameter: click.Parameter, text: str | None) -> float:
-    if text is None:
-        return 0
-    seconds = parse_seconds(text)
-    if not seconds or seconds > MAX_DURATION_DAYS * 86400:
-        raise click.BadParameter(f"expected a duration above 0 and up to {MAX_DURATION_DAYS}d, such as 30s, got {text[:40]!r}")
-    return seconds
+def _click_type(option: Option) -> Any:
+    """Return the type from which click takes an option's help and completions."""
+    match option.parser:
+        case Choice(words, synonyms):
+            choice = ChoiceWithSynonyms(*words, **synonyms)
+            choice.case_sensitive = False
+            return choice
+        case Number(minimum, maximum, unit, is_whole):
+            types = _WHOLE_TYPES if is_whole else _FRACTIONAL_TYPES
+            return types[unit](minimum, maximum)
+    return int if option.parser is int else None
 
 
-def _with_unit(context: click.Context, parameter: click.Parameter, text: str | None) -> str | None:
-    return text and with_unit(text)
-
-
-def _kind(verb: Callable[..., None]) -> click.Command:
-    """Make a verb with the arguments of every kind."""
-    for parameter in (
-        click.option(
-            "--owner", type=click.IntRange(min=1), metavar="PID", help="heal the fault when this process exits, such as a script's $$"
-        ),
-        click.option(
-            "--duration", callback=_seconds, help="heal the fault after this time, such as 30s; default: wait for `moorings fault heal`"
-        ),
-        click.option("-n", "--namespace", default="default", show_default=True, help="the namespace of the target pods"),
-        with_lab_options,
-        click.argument("node_name", metavar="[LAB/]TARGET", shell_complete=complete_nodes),
-    ):
-        verb = parameter(verb)
-    return fault.command()(verb)
-
-
-def _of_traffic(verb: F) -> F:
-    return PEER(PORT(ONE_WAY(EVERY(verb))))
-
-
-def _percent(default: int, subject: str) -> Callable[[F], F]:
-    return click.option("--percent", type=Percent(0.0001, 100), default=default, show_default=True, help=f"the percentage of {subject}")
-
-
-def _component(*names: str, required: bool = False) -> Callable[[F], F]:
-    choice = ChoiceWithSynonyms(*names, services="proxy")
-    choice.case_sensitive = False
-    return click.option(
-        "--component", type=choice, required=required, help="to test moorings itself: affect only this component of the agent"
+def _click_option(name: str, option: Option) -> Callable[[Verb], Verb]:
+    spellings = ["-n", flag(name)] if name == "namespace" else [flag(name)]
+    if option.parser is bool:
+        return click.option(*spellings, is_flag=True, help=option.help)
+    # For click, even a default of None satisfies a required option.
+    presence: dict[str, Any] = (
+        {"required": True} if option.is_required else {"default": option.default, "show_default": bool(option.default)}
     )
+    return click.option(*spellings, type=_click_type(option), metavar=option.metavar, help=option.help, **presence)
 
 
 def _target(text: str, name: str | None, *, is_of_cloud: bool = False) -> tuple[Lab, str]:
@@ -132,279 +85,72 @@ def _target(text: str, name: str | None, *, is_of_cloud: bool = False) -> tuple[
     return find_lab(name), target
 
 
-def _request(
-    kind: str, node_name: str, name: str | None, namespace: str = "default", duration: float = 0, owner: int | None = None, **values: Any
-) -> tuple[Lab, Request]:
-    from moorings_labs.faults import cloud
-    from moorings_labs.faults.planning import Request
-    from moorings_labs.faults.records import Options
-
-    for other in ("peer", "one_way", "program", "port", "every"):
-        if values.get("component") and values.get(other):
-            raise click.UsageError(f"give --component or --{other.replace('_', '-')}, not both")
-    if math.isnan(values.get("percent", 0)):
-        raise click.BadParameter("expected a number", param_hint="--percent")
-    for option in ("port", "domain"):
-        if values.get(option) == "":
-            raise click.BadParameter("it is empty; leave it out to affect all", param_hint=f"--{option}")
-    options = Options(**{option: value for option, value in values.items() if value is not None})
-    lab, target = _target(node_name, name, is_of_cloud=kind in cloud.KINDS)
-    return lab, Request(kind, target, options, namespace, duration, owner or 0)
-
-
-def _inject(kind: str, **arguments: Any) -> None:
+def _inject(kind: str, node_name: str, name: str | None, dry_run: bool = False, output: str = "text", **values: object) -> None:
     from moorings_core.terminal.progress import say
-    from moorings_labs.faults import injection, listing
+    from moorings_labs.faults import cloud, flushing, injection, listing, planning, processes
 
-    lab, request = _request(kind, **arguments)
-    announce_lab(lab.state.name)
-    record = injection.inject(lab, request)
-    click.echo(record.id)
-    if caveat := listing.caveat(lab, record):
-        say(f"note: {caveat}")
-
-
-@_kind
-@PROGRAM
-def kill(**arguments: Any) -> None:
-    """Power nodes off, or kill -9 a program or pods, which then restart. Example: moorings fault kill node-1 --program agent"""
-    _inject("kill", **arguments)
-
-
-@_kind
-def power_cut(**arguments: Any) -> None:
-    """Cut the power of nodes that have a disk, so that unsynced data is lost. Example: moorings fault power-cut node-1"""
-    _inject("power-cut", **arguments)
-
-
-@_kind
-@PROGRAM
-def freeze(**arguments: Any) -> None:
-    """Freeze a program, pods, or nodes with their pods. Example: moorings fault freeze server"""
-    _inject("freeze", **arguments)
-
-
-@_kind
-@_of_traffic
-@_component("cni", "csi", "dns")
-def partition(**arguments: Any) -> None:
-    """Isolate a target from the network, or a component from its clients. Example: moorings fault partition node-1 --peer server"""
-    _inject("partition", **arguments)
-
-
-@_kind
-@_of_traffic
-@_percent(20, "packets to drop in each direction")
-@_component("dns")
-def loss(**arguments: Any) -> None:
-    """Drop packets at random. Example: moorings fault loss node-1 --percent 0.5"""
-    _inject("loss", **arguments)
-
-
-@_kind
-@_of_traffic
-def reject(**arguments: Any) -> None:
-    """Refuse packets with a TCP reset or an ICMP error. Example: moorings fault reject svc/db --port 5432"""
-    _inject("reject", **arguments)
-
-
-@_kind
-@_of_traffic
-@_percent(100, "writes that reset their connection")
-def reset(**arguments: Any) -> None:
-    """Let TCP connect, and reset connections that send data. Example: moorings fault reset deploy/shop --peer svc/db"""
-    _inject("reset", **arguments)
-
-
-@_kind
-@_of_traffic
-@_percent(20, "packets to corrupt in each direction")
-def corrupt(**arguments: Any) -> None:
-    """Flip a bit in packets, so that their checksums fail. Example: moorings fault corrupt svc/db --percent 5"""
-    _inject("corrupt", **arguments)
-
-
-@_kind
-@_of_traffic
-@_percent(20, "packets to duplicate in each direction")
-def duplicate(**arguments: Any) -> None:
-    """Deliver packets twice. Example: moorings fault duplicate svc/metrics --port udp/8125"""
-    _inject("duplicate", **arguments)
-
-
-@_kind
-@_of_traffic
-@_percent(20, "packets to hold back in each direction")
-@click.option("--delay", callback=_with_unit, default="20ms", show_default=True, help="how long they are held back")
-def reorder(**arguments: Any) -> None:
-    """Hold some packets back, so that later ones overtake them. Example: moorings fault reorder svc/db"""
-    _inject("reorder", **arguments)
-
-
-@_kind
-@_of_traffic
-@click.option("--mtu", type=int, required=True, help="the size of the largest IP packet that passes, in bytes")
-def black_hole(**arguments: Any) -> None:
-    """Drop large packets silently, without an ICMP error. Example: moorings fault black-hole node-1 --mtu 1300"""
-    _inject("black-hole", **arguments)
-
-
-@_kind
-@click.option("--domain", help="affect only names that begin with these labels, such as db or *.example.com; default: all")
-@click.option(
-    "--answer",
-    type=click.Choice(["servfail", "nxdomain", "refused", "timeout"], case_sensitive=False),
-    default="servfail",
-    show_default=True,
-    help="what the pods get",
-)
-@_percent(100, "responses to affect")
-@EVERY
-def dns(**arguments: Any) -> None:
-    """Fail the DNS lookups of pods. Example: moorings fault dns deploy/shop --domain db --answer nxdomain"""
-    _inject("dns", **arguments)
-
-
-@_kind
-@EVERY
-def link_down(**arguments: Any) -> None:
-    """Take down a link, or all links of a target. Example: moorings fault link-down spine-1"""
-    _inject("link-down", **arguments)
-
-
-@_kind
-@click.option("--delay", callback=_with_unit, default="100ms", show_default=True, help="the delay to add in each direction")
-@click.option("--jitter", callback=_with_unit, help="how much the delay varies, such as 5ms")
-@_of_traffic
-def delay(**arguments: Any) -> None:
-    """Delay packets. Example: moorings fault delay app=db --delay 20ms --jitter 5ms"""
-    _inject("delay", **arguments)
-
-
-@_kind
-@click.option("--rate", required=True, help="the bandwidth per link and direction, such as 10Mbit")
-@_of_traffic
-def rate(**arguments: Any) -> None:
-    """Limit the bandwidth. Example: moorings fault rate node-1 --rate 1Mbit"""
-    _inject("rate", **arguments)
-
-
-@_kind
-@click.option("--mtu", type=int, required=True, help="the new MTU, in bytes")
-@EVERY
-def mtu(**arguments: Any) -> None:
-    """Lower the MTU of links. Example: moorings fault mtu node-1 --mtu 1300"""
-    _inject("mtu", **arguments)
-
-
-@_kind
-@PROGRAM
-@_component("cni", "csi")
-def disk_full(**arguments: Any) -> None:
-    """Fail writes with ENOSPC, including pods' writes if the node has a disk. Example: moorings fault disk-full server"""
-    _inject("disk-full", **arguments)
-
-
-@_kind
-@PROGRAM
-@_component("cni", "csi")
-def io_error(**arguments: Any) -> None:
-    """Fail writes with EIO, including pods' writes if the node has a disk. Example: moorings fault io-error node-1"""
-    _inject("io-error", **arguments)
-
-
-@_kind
-@PROGRAM
-@click.option("--milliseconds", type=click.IntRange(1, 60_000), default=50, show_default=True, help="the delay per disk request or sync")
-@_component("cni", "csi")
-def slow_disk(**arguments: Any) -> None:
-    """Slow down a node's disk, or the syncs of its programs. Example: moorings fault slow-disk server --milliseconds 200"""
-    _inject("slow-disk", **arguments)
-
-
-@_kind
-@click.option(
-    "--seconds",
-    type=WholeSeconds(-MAX_SKEW_SECONDS, MAX_SKEW_SECONDS),
-    default=90,
-    show_default=True,
-    help="the offset in seconds; a negative value sets the clock back",
-)
-def clock(**arguments: Any) -> None:
-    """Shift the clock of a node, but not of its pods; needs libfaketime. Example: moorings fault clock node-1 --seconds -90"""
-    _inject("clock", **arguments)
-
-
-@_kind
-@click.option("--system", is_flag=True, help="also limit the memory of the agent and containerd")
-def memory(**arguments: Any) -> None:
-    """Limit nodes or pods to about their current memory use, so growth causes OOM kills. Example: moorings fault memory node-1"""
-    _inject("memory", **arguments)
-
-
-@_kind
-@click.option("--program", type=PROGRAMS, required=True, help="the program that owns the file")
-@click.option("--file", required=True, help="the file's path, relative to the node's directory")
-@with_dry_run
-def truncate(dry_run: bool = False, output: str = "text", **arguments: Any) -> None:
-    """Permanently truncate a state file to half its size, and kill its program.
-
-    Example: moorings fault truncate node-1 --program agent --file agent/cni/attachments.journal
-    """
-    from moorings_labs.faults import processes
-
-    if dry_run:
-        lab, node = _target(arguments["node_name"], arguments["name"])
-        preview = announce_lab(lab.state.name, dry_run=True, output=output)
-        processes.truncate(lab, node, arguments["program"], arguments["file"], dry_run=True, preview=preview)
+    given = {option: value for option, value in values.items() if value is not None}
+    try:
+        request = planning.build_request(kind, node_name, given)
+    except processes.FaultError as error:
+        raise click.UsageError(str(error)) from None
+    lab, target = _target(node_name, name, is_of_cloud=kind in cloud.KINDS)
+    preview = announce_lab(lab.state.name, dry_run=dry_run, output=output)
+    if not dry_run:
+        record = injection.inject(lab, replace(request, target=target))
+        click.echo(record.id)
+        if caveat := listing.caveat(lab, record):
+            say(f"note: {caveat}")
+    elif kind == "truncate":
+        processes.truncate(lab, target, request.options.program, request.options.file, dry_run=True, preview=preview)
     else:
-        _inject("truncate", **arguments)
+        flushing.flush(lab, target, request.options.component, dry_run=True, preview=preview)
 
 
-@_kind
-@_component("cni", "csi", "proxy", required=True)
-@with_dry_run
-def flush(dry_run: bool = False, output: str = "text", **arguments: Any) -> None:
-    """Delete a component's nftables tables and unix sockets. Example: moorings fault flush node-1 --component proxy"""
-    from moorings_labs.faults import flushing
-
-    if dry_run:
-        lab, node = _target(arguments["node_name"], arguments["name"])
-        preview = announce_lab(lab.state.name, dry_run=True, output=output)
-        flushing.flush(lab, node, arguments["component"], dry_run=True, preview=preview)
-    else:
-        _inject("flush", **arguments)
+def _verb(kind: str, description: str, example: str, *, has_dry_run: bool = False) -> click.Command:
+    verb: Verb = partial(_inject, kind)
+    if has_dry_run:
+        verb = with_dry_run(verb)
+    for name, option in reversed(OPTIONS_BY_KIND[kind].items()):
+        verb = _click_option(name, option)(verb)
+    verb = with_lab_options(verb)
+    verb = click.argument("node_name", metavar="[LAB/]TARGET", shell_complete=complete_nodes)(verb)
+    return fault.command(kind, help=f"{description}\n\nExample: moorings fault {kind} {example}")(verb)
 
 
-@_kind
-def preempt(**arguments: Any) -> None:
-    """Preempt an instance in the lab's cloud, like a spot machine. Example: moorings fault preempt node-1"""
-    _inject("preempt", **arguments)
-
-
-@_kind
-def zone_down(**arguments: Any) -> None:
-    """Power off a zone of the lab's cloud and refuse new machines there. Example: moorings fault zone-down europe-west4-a"""
-    _inject("zone-down", **arguments)
-
-
-@_kind
-def quota(**arguments: Any) -> None:
-    """Lower a quota of the lab's cloud; the target is NAME=LIMIT, or NAME for 0. Example: moorings fault quota CPUS=4"""
-    _inject("quota", **arguments)
-
-
-@_kind
-def deny(**arguments: Any) -> None:
-    """Deny all callers a permission in the lab's cloud; * is a wildcard. Example: moorings fault deny compute.disks.create"""
-    _inject("deny", **arguments)
-
-
-@_kind
-@click.option("--percent", type=WholePercent(1, 100), default=50, show_default=True, help="the percentage of API calls to refuse")
-def throttle(**arguments: Any) -> None:
-    """Fail API calls to the lab's cloud with rate limit errors. Example: moorings fault throttle api --percent 80"""
-    _inject("throttle", **arguments)
+kill = _verb("kill", "Power nodes off, or kill -9 a program or pods. The program or pods then restart.", "node-1 --program agent")
+power_cut = _verb("power-cut", "Cut the power of nodes that have a disk. Unsynced data is lost.", "node-1")
+freeze = _verb("freeze", "Freeze a program, pods, or nodes with their pods.", "server")
+partition = _verb("partition", "Isolate a target from the network. A component is isolated from its clients.", "node-1 --peer server")
+loss = _verb("loss", "Drop packets at random.", "node-1 --percent 0.5")
+reject = _verb("reject", "Refuse packets with a TCP reset or an ICMP error.", "svc/db --port 5432")
+reset = _verb("reset", "Let TCP connect, and reset connections that send data.", "deploy/shop --peer svc/db")
+corrupt = _verb("corrupt", "Flip a bit in packets, so that their checksums fail.", "svc/db --percent 5")
+duplicate = _verb("duplicate", "Deliver packets twice.", "svc/metrics --port udp/8125")
+reorder = _verb("reorder", "Hold some packets back, so that later ones overtake them.", "svc/db")
+black_hole = _verb("black-hole", "Drop large packets silently, without an ICMP error.", "node-1 --mtu 1300")
+dns = _verb("dns", "Fail the DNS lookups of pods.", "deploy/shop --domain db --answer nxdomain")
+link_down = _verb("link-down", "Take down a link, or all links of a target.", "spine-1")
+delay = _verb("delay", "Delay packets.", "app=db --delay 20ms --jitter 5ms")
+rate = _verb("rate", "Limit the bandwidth.", "node-1 --rate 1Mbit")
+mtu = _verb("mtu", "Lower the MTU of links.", "node-1 --mtu 1300")
+disk_full = _verb("disk-full", "Fail writes with ENOSPC. Pods' writes fail too if the node has a disk.", "server")
+io_error = _verb("io-error", "Fail writes with EIO. Pods' writes fail too if the node has a disk.", "node-1")
+slow_disk = _verb("slow-disk", "Slow down a node's disk, or the syncs of its programs.", "server --milliseconds 200")
+clock = _verb("clock", "Shift the clock of a node, but not of its pods. It needs libfaketime.", "node-1 --seconds -90")
+memory = _verb("memory", "Limit nodes or pods to about their current memory use. Growth causes OOM kills.", "node-1")
+truncate = _verb(
+    "truncate",
+    "Cut a state file to half its size, and kill its program. The damage is permanent.",
+    "node-1 --program agent --file agent/cni/attachments.journal",
+    has_dry_run=True,
+)
+flush = _verb("flush", "Delete a component's nftables tables and unix sockets.", "node-1 --component proxy", has_dry_run=True)
+preempt = _verb("preempt", "Preempt an instance in the lab's cloud, like a spot machine.", "node-1")
+zone_down = _verb("zone-down", "Power off a zone of the lab's cloud. It refuses new machines.", "europe-west4-a")
+quota = _verb("quota", "Lower a quota of the lab's cloud. The target is NAME=LIMIT, or NAME for 0.", "CPUS=4")
+deny = _verb("deny", "Deny all callers a permission in the lab's cloud. * is a wildcard.", "compute.disks.create")
+throttle = _verb("throttle", "Fail API calls to the lab's cloud with rate limit errors.", "api --percent 80")
 
 
 @fault.command("list")
@@ -439,7 +185,7 @@ def list_(name: str | None, with_ended: bool, output: str) -> None:
 @WAIT
 @click.option("--id", "fault_id", help="heal the fault with this ID, even if a node has the same name")
 def heal(node_name: str, name: str | None, kinds: tuple[str, ...], wait: float, fault_id: str | None = None) -> None:
-    """Heal one fault, the faults of a target, or all faults, and start nodes that are powered off.
+    """Heal one fault, the faults of a target, or all faults. It also starts nodes that are powered off.
 
     Example: moorings fault heal f1
     """
@@ -453,3 +199,6 @@ def heal(node_name: str, name: str | None, kinds: tuple[str, ...], wait: float, 
         raise click.UsageError("give --id or a target, not both")
     else:
         healing.heal_by_id(lab, fault_id, kinds, wait)
+
+
+__getattr__ = names_moved_to("moorings_labs._released.fault_options", "moorings_labs.faults.keywords")

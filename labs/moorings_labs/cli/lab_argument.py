@@ -202,26 +202,10 @@ def node_of(text: str, name: str | None) -> tuple[str, str]:
 
 def target_of(text: str, name: str | None) -> tuple[str, str]:
     """As `node_of`, for a text that may also name pods, a workload or a Service. Raises UsageError, BadName."""
-    from moorings_labs import name_grammar
+    from moorings_labs.faults import target_names
 
-    if name_grammar.parse(text) and not _is_in_named_lab(text):
-        return resolve(name), text
-    return node_of(text, name)
-
-
-def _is_in_named_lab(text: str) -> bool:
-    """A lab may be called `svc` or `deploy`. LAB/TARGET wins if that lab has the target."""
-    from moorings_labs import layout, name_grammar
-    from moorings_labs.faults import records
-    from moorings_labs.lab import find_lab
-
-    prefix, _, target = text.partition("/")
-    if prefix not in name_grammar.KINDS or layout.load(prefix) is None:
-        return False
-    lab = find_lab(prefix)
-    topology = lab.topology
-    parts = {*topology.racks, *(device.name for device in topology.devices)}
-    return target.partition(":")[0] in parts or records.find(lab, target) is not None
+    lab, target = target_names.split_lab(text)
+    return resolve(one_of(lab, name)), target
 
 
 def for_up(given: str | None, declared: str) -> tuple[str, bool]:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
+from typing import Any
 
 from moorings_labs.access import api_snapshot
 from moorings_labs.endpoints import BadEndpoint
@@ -10,6 +12,7 @@ from moorings_labs.lab import Lab
 from moorings_labs.node import node_processes
 
 from . import cloud, components, kinds, narrowing, processes, targets
+from .keywords import OPTIONS_BY_KIND, Option, flag
 from .processes import FaultError
 from .records import FaultRecord, Options
 
@@ -24,6 +27,36 @@ class Request:
     namespace: str = "default"
     duration: float = 0
     owner: int = 0
+
+
+def build_request(kind: str, target: str, given: Mapping[str, object]) -> Request:
+    """Return the request for options as `Cluster.fault` and the command take them, with the kind's defaults. Raises FaultError."""
+    declarations = OPTIONS_BY_KIND[kind]
+    if unknown := given.keys() - declarations.keys():
+        raise FaultError(f"No such option '{flag(min(unknown))}'. {kind} takes {', '.join(map(flag, declarations))}")
+    values: dict[str, Any] = {}
+    for name, option in declarations.items():
+        if name in given or option.default:
+            values[name] = _parse(name, option, given.get(name, option.default))
+        elif option.is_required:
+            raise FaultError(f"Missing option '{flag(name)}'.")
+    for other in ("peer", "one_way", "program", "port", "every"):
+        if values.get("component") and values.get(other):
+            raise FaultError(f"give --component or {flag(other)}, not both")
+    namespace = values.pop("namespace")
+    duration = values.pop("duration", 0)
+    owner = values.pop("owner", 0)
+    return Request(kind, target, Options(**values), namespace, duration, owner)
+
+
+def _parse(name: str, option: Option, value: object) -> object:
+    is_switch = option.parser is bool
+    if isinstance(value, bool) != is_switch:
+        raise FaultError(f"Option '{flag(name)}' {'does not take' if is_switch else 'requires'} a value.")
+    try:
+        return value if is_switch else option.parser(str(value))
+    except ValueError as error:
+        raise FaultError(f"Invalid value for '{flag(name)}': {error}") from None
 
 
 @api_snapshot.taken()
