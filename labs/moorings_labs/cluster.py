@@ -13,8 +13,8 @@ import subprocess
 import sys
 import time
 import warnings
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager, suppress
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Unpack
@@ -44,9 +44,10 @@ if TYPE_CHECKING:
 POLL_SECONDS = 0.1
 COMMAND_SECONDS = 90
 MAX_COMMAND_SECONDS = 86400
+_KUBECTL_TIMEOUTS = ("timed out waiting for the condition", "context deadline")
 Done = subprocess.CompletedProcess[str]
 PROGRAM_MEMBERS = ("kubeconfig", "kubectl", "kubectl_command", "moorings")
-"""A subclass that replaces one of these may reach its cluster in another way, so all its calls start the programs"""
+"""A subclass that replaces one of these may reach its cluster in another way, so its `exec`, `node` and `fault` start the programs"""
 
 
 class CommandFailed(MooringsError):
@@ -59,6 +60,10 @@ class CommandFailed(MooringsError):
 
 class WaitTimeout(MooringsError):
     """A condition did not hold in time; the text says what was seen last, and the cluster's last events."""
+
+
+class _KubectlTimeout(CommandFailed, WaitTimeout):
+    """kubectl has given up waiting. Callers catch this as either error."""
 
 
 def run(command: list[str], *, stdin: str = "", check: bool = True, timeout: float = 60, env: dict[str, str] | None = None) -> Done:
@@ -86,8 +91,7 @@ def _holds(result: object) -> bool:
 class Cluster:
     """A lab by its name.
 
-    kubectl and `moorings` take a tenth of a second of CPU or more to start, so methods do without them where the result is the same.
-    They import what they need when called, because every pytest run imports this module.
+    Its methods import what they need when called, because every pytest run imports this module.
     """
 
     name: str
@@ -109,7 +113,7 @@ class Cluster:
         """
         from .faults import calls
 
-        return calls.start(self.name, kind, node, options, self.moorings, in_process=self._is_plain, failure=CommandFailed)
+        return calls.start(self.name, kind, node, options, self.moorings, in_process=self._is_local, failure=CommandFailed)
 
     def kubectl(self, *words: str, stdin: str = "", check: bool = True, timeout: float = 90) -> Done:
         """Run the unmodified kubectl, for `timeout` or its own longer --timeout. Raises CommandTimeout, and CommandFailed with check."""
@@ -122,50 +126,24 @@ class Cluster:
 
     def apply(self, text: str | os.PathLike[str], namespace: str = "default") -> None:
         """Apply manifests as `kubectl apply` does: their text, or the Path of a file or directory. Raises CommandFailed."""
-        from .access import direct_apply
-
         if isinstance(text, os.PathLike):
             flags = () if namespace == "default" else ("-n", namespace)  # with -n, kubectl refuses objects of other namespaces
             self.kubectl("apply", *flags, "-f", os.fspath(text))
-            return
-        rest = direct_apply.create_new(self.kubeconfig, text, namespace) if self._is_plain else direct_apply.Remainder(text)
-        if rest is None:
-            return
-        try:
-            self.kubectl("apply", "-n", namespace, "-f", "-", stdin=rest.text)
-        except CommandFailed as failure:
-            done = failure.done
-            raise CommandFailed(Done(done.args, done.returncode, rest.output + done.stdout, done.stderr)) from None
+        else:
+            self.kubectl("apply", "-n", namespace, "-f", "-", stdin=text)
 
     def get(self, *words: str) -> Any:
         """Return what `kubectl get WORDS -o json` prints. Raises CommandFailed."""
-        from .access import direct_get
-
-        kubectl_words = ("get", *words, "-o", "json")
-        with self._failing_as(kubectl_words):
-            answer = direct_get.get(self.kubeconfig, words, reports_absence=True) if self._is_plain else None
-        return json.loads(self.kubectl(*kubectl_words).stdout) if answer is None else answer
+        return json.loads(self.kubectl("get", *words, "-o", "json").stdout)
 
     def delete(self, kind: str, *names: str, namespace: str = "default", wait: bool = True, timeout: float = 90) -> None:
         """Delete objects as `kubectl delete KIND NAMES` does, and wait until they are gone. Raises CommandFailed, WaitTimeout."""
-        from .access import direct_writes
-
-        looks = {name: direct_writes.delete(self.kubeconfig, kind, name, namespace) for name in names} if self._is_plain else {}
-        accepted = {name: is_gone for name, is_gone in looks.items() if is_gone}
-        rest = [name for name in names if name not in accepted]
-        if rest or not names:
-            flags = ("-n", namespace, f"--wait={str(wait).lower()}", f"--timeout={timeout:g}s")
-            self.kubectl("delete", kind, *rest, *flags, timeout=timeout + 10)
-        if wait:
-            for name, is_gone in accepted.items():
-                self.wait_for(f"{kind} {name} is gone", is_gone, timeout)
+        objects = (kind, *names, "-n", namespace)
+        self._kubectl_wait(("delete", *objects, f"--wait={str(wait).lower()}"), timeout, resume=("wait", "--for=delete", *objects))
 
     def create_namespace(self, name: str) -> None:
         """Create a namespace, and wait for its ServiceAccount `default`, which pods need. Raises CommandFailed, WaitTimeout."""
-        from .access import direct_writes
-
-        if not (self._is_plain and direct_writes.create_namespace(self.kubeconfig, name)):
-            self.kubectl("create", "namespace", name)
+        self.kubectl("create", "namespace", name)
         self.wait_for("default service account", lambda: self.get("serviceaccount", "default", "-n", name))
 
     def exec(
@@ -192,9 +170,9 @@ class Cluster:
             raise ValueError(f"exec needs a command, and a timeout above 0 and up to {MAX_COMMAND_SECONDS} seconds")
         done = None
         refusal = None
-        if self._is_plain and (timeout or name_grammar.parse(pod)):
+        if self._is_local and (timeout or name_grammar.parse(pod)):
             done = self._exec_on_node(pod, command, namespace, container, stdin, seconds)
-        elif self._is_plain and self._has_faults:
+        elif self._is_local and self._has_faults:
             with suppress(LabError, NotStarted):  # kubectl reports it
                 done = self._exec_on_node(pod, command, namespace, container, stdin, seconds)
         if done is None:
@@ -234,7 +212,7 @@ class Cluster:
         from . import node_entry
 
         words = ("exec", node, "--", *command)
-        entry = node_entry.words_for(self.name, node) if self._is_plain and command and command[0] != "--" else None
+        entry = node_entry.words_for(self.name, node) if self._is_local and command and command[0] != "--" else None
         if entry is None:
             done = self.moorings(*words, check=check, timeout=timeout)
         else:
@@ -360,16 +338,11 @@ class Cluster:
 
         A selection needs at least one pod, and a workload a complete rollout. A bare name must exist already, as for `kubectl wait`.
         """
-        from .access import direct_wait
-
         if any(map(name_grammar.parse, pods)):
             self._wait_for_selections(pods, namespace, timeout)
             return
-        words = ("wait", "-n", namespace, "--for=condition=Ready", f"--timeout={timeout:g}s", *(f"pod/{pod}" for pod in pods))
-        with self._failing_as(words):
-            if self._is_plain and direct_wait.wait_ready(self.kubeconfig, pods, namespace, timeout):
-                return
-        self.kubectl(*words, timeout=timeout + 10)
+        words = ("wait", "-n", namespace, "--for=condition=Ready", *(f"pod/{pod}" for pod in pods))
+        self._kubectl_wait(words, timeout, resume=words)
 
     def pod_ip(self, pod: str, namespace: str = "default") -> str:
         """Return a pod's address; for a selector, workload or Service, that of its first running pod."""
@@ -379,6 +352,21 @@ class Cluster:
 
             return pod_selection.pod(find_lab(self.name), pod, namespace).addresses[0]
         return str(self.get("pod", pod, "-n", namespace)["status"]["podIP"])
+
+    def _kubectl_wait(self, words: Sequence[str], timeout: float, *, resume: Sequence[str]) -> None:
+        """Run a kubectl that waits. Its own timeout does not stretch on an overloaded machine, so `resume` waits for the rest."""
+        deadline = patience.Deadline(timeout)
+        while True:
+            try:
+                self.kubectl(*words, f"--timeout={timeout:g}s", timeout=timeout + 10)
+                return
+            except CommandFailed as failure:
+                if not any(text in failure.done.stderr for text in _KUBECTL_TIMEOUTS):
+                    raise
+                if deadline.has_passed:
+                    raise _KubectlTimeout(failure.done) from None
+            words = resume
+            timeout = max(deadline.remaining, 1)
 
     def _wait_for_selections(self, texts: Sequence[str], namespace: str, timeout: float) -> None:
         from moorings_core.polling import Attempts
@@ -412,19 +400,9 @@ class Cluster:
         return False
 
     @property
-    def _is_plain(self) -> bool:
+    def _is_local(self) -> bool:
         return all(getattr(type(self), member) is getattr(Cluster, member) for member in PROGRAM_MEMBERS)
 
     def _moorings_command(self, *words: str) -> list[str]:
         position = words.index("--") if "--" in words else len(words)
         return [sys.executable, "-m", "moorings_core.cli", *words[:position], "--name", self.name, *words[position:]]
-
-    @contextmanager
-    def _failing_as(self, words: tuple[str, ...]) -> Iterator[None]:
-        """Report a failure of the block as that of kubectl with these words."""
-        from .access.api_connection import KubectlFailure
-
-        try:
-            yield
-        except KubectlFailure as failure:
-            raise CommandFailed(Done([*self.kubectl_command(), *words], 1, failure.stdout, failure.stderr)) from None

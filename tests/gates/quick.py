@@ -49,7 +49,7 @@ KERNEL = """
 LABS = {
     "traffic and swaps": """
         e2e/lab/test_smoke.py
-        e2e/lab/test_direct_get.py
+        e2e/lab/test_cluster_methods.py
         e2e/lab/test_network.py::test_all_connections_work_with_the_labs_transport
         e2e/lab/test_dns.py::test_pods_find_services_and_each_other_by_name
         e2e/lab/test_policy.py::test_policies_hold_for_pods_behind_services_from_their_first_packet_and_probes_and_dns_pass

@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 import http.client
-import ssl
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
-from functools import lru_cache
-from urllib.parse import quote, urlsplit
+from urllib.parse import quote
 
 import orjson
 
-from moorings_core.client import kubeconfig
 from moorings_core.ports.objects import Object, Resource, labels_of
 from moorings_core.scheme.selectors import parse_labels
 from moorings_labs.lab import Lab, need_server
@@ -29,7 +26,9 @@ class _Snapshot:
         path = resource.path(quote(namespace, safe=""), "")
         if path not in self._lists:
             need_server(lab)
-            self.connection = self.connection or _connect(api_connection.credentials_of(lab.layout.kubeconfig))
+            if self.connection is None:
+                credentials = api_connection.credentials_of(lab.layout.kubeconfig)
+                self.connection = api_connection.connect(credentials, api_connection.READ_SECONDS)
             self.connection.request("GET", path, headers=api_connection.JSON)
             with self.connection.getresponse() as response:
                 self._lists[path] = orjson.loads(response.read())["items"]
@@ -59,13 +58,3 @@ def list_of(lab: Lab, resource: Resource, namespace: str, selector: str = "") ->
         with suppress(KeyError, *api_connection.FAILURES):
             return [obj for obj in snapshot.list_of(lab, resource, namespace) if labels.matches(labels_of(obj))]
     return api_objects.list_of(lab, resource, namespace, selector)
-
-
-def _connect(credentials: kubeconfig.Credentials) -> http.client.HTTPSConnection:
-    address = urlsplit(credentials.server).netloc
-    return http.client.HTTPSConnection(address, timeout=api_connection.READ_SECONDS, context=_context(credentials))
-
-
-@lru_cache(maxsize=16)
-def _context(credentials: kubeconfig.Credentials) -> ssl.SSLContext:
-    return kubeconfig.tls_context(credentials)

@@ -1,8 +1,8 @@
-"""Manifests go to the API without kubectl only if both would read them alike."""
+"""The released reader accepts only YAML that PyYAML and kubectl read alike."""
 
 import pytest
 
-from moorings_labs.access import direct_apply, plain_yaml
+from moorings_labs.access import plain_yaml
 
 
 @pytest.mark.parametrize(
@@ -19,21 +19,3 @@ def test_what_readers_may_disagree_on_is_refused(document):
 def test_plain_documents():
     documents = plain_yaml.split('---\na: [10.0.0.1, 1Gi, -3, true, "1e3", "y"]\n---\n# nothing\n---\nb: |\n  text')
     assert list(map(plain_yaml.parse, documents)) == [None, {"a": ["10.0.0.1", "1Gi", -3, True, "1e3", "y"]}, None, {"b": "text\n"}]
-
-
-@pytest.mark.parametrize(
-    "document",
-    [
-        "[]",
-        "{apiVersion: v1, kind: List, items: []}",
-        "{apiVersion: example.org/v1, kind: Widget, metadata: {name: a}}",
-        "{apiVersion: v1, kind: Pod, metadata: {generateName: a}}",
-        "{apiVersion: v1, kind: Pod, metadata: {name: ../a}}",
-        "{apiVersion: v1, kind: Pod, metadata: {name: a, namespace: other}}",
-        "{apiVersion: v1, kind: Pod, metadata: {name: a, annotations: []}}",
-    ],
-)
-def test_one_unusual_manifest_leaves_all_to_kubectl(document, monkeypatch, tmp_path):
-    monkeypatch.setattr(direct_apply, "request", lambda *words: pytest.fail(f"a request was sent: {words}"))
-    text = f"{{apiVersion: v1, kind: ConfigMap, metadata: {{name: a}}}}\n---\n{document}"
-    assert direct_apply.create_new(tmp_path / "kubeconfig", text, "default") == direct_apply.Remainder(text)

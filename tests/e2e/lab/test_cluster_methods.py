@@ -1,0 +1,103 @@
+"""The methods of a lab that apply, read, await and delete objects, and enter nodes."""
+
+import json
+from contextlib import contextmanager
+
+import pytest
+
+from moorings_core import patience
+from moorings_labs.access import api_connection, direct_apply, direct_get, direct_wait, direct_writes
+from moorings_labs.cluster import Cluster, CommandFailed, WaitTimeout
+
+from .pods_support import config_map, pod
+
+pytestmark = pytest.mark.lab
+
+
+class WithPrograms(Cluster):
+    def kubectl_command(self):
+        return super().kubectl_command()
+
+
+@pytest.fixture
+def programs(lab):
+    return WithPrograms(lab.name)
+
+
+@contextmanager
+def no_programs():
+    with pytest.MonkeyPatch.context() as patch:
+        for program in ("kubectl", "moorings"):
+            patch.setattr(Cluster, program, lambda *words, **_: pytest.fail(f"a program was started: {words}"))
+        yield
+
+
+def failure_of(call, *arguments, **options):
+    with pytest.raises(CommandFailed) as failure:
+        call(*arguments, **options)
+    return str(failure.value)
+
+
+def test_an_object_is_created_changed_and_deleted(lab, namespace):
+    for data in ({"a": "1", "b": "2"}, {"a": "changed"}):
+        lab.apply(json.dumps(config_map("one", **data)), namespace)
+        assert lab.get("configmap", "one", "-n", namespace)["data"] == data
+    lab.delete("configmap", "one", namespace=namespace)
+    assert 'configmaps "one" not found' in failure_of(lab.get, "configmap", "one", "-n", namespace)
+    assert 'configmaps "one" not found' in failure_of(lab.delete, "configmap", "one", namespace=namespace)
+
+
+def test_a_wait_reports_the_last_error(lab):
+    with pytest.raises(WaitTimeout, match="field label not supported"):
+        lab.wait_for("pods", lambda: lab.get("pods", "--field-selector=colour=red"), timeout=0.1)
+
+
+def test_waiting_for_pods_and_for_their_deletion(lab, namespace):
+    late = pod("late", schedulingGates=[{"name": "example.org/never"}])
+    lab.apply("\n---\n".join(map(json.dumps, [pod("ready"), late])), namespace)
+    lab.wait_ready("ready", namespace=namespace)
+    text = failure_of(lab.wait_ready, "ready", "late", namespace=namespace, timeout=1)
+    assert text.endswith("exit code 1\npod/ready condition met\nerror: timed out waiting for the condition on pods/late\n")
+    assert 'pods "absent" not found' in failure_of(lab.wait_ready, "absent")
+    lab.delete("pod", "ready", "late", namespace=namespace)
+    assert lab.get("pods", "-n", namespace)["items"] == []
+
+
+def test_a_deletion_times_out_unless_the_machine_was_overloaded(lab, namespace, monkeypatch):
+    class ReleasingLate(Cluster):
+        def kubectl(self, *words, **options):
+            try:
+                return super().kubectl(*words, **options)
+            except CommandFailed:
+                lab.kubectl("patch", "configmap", "held", "-n", namespace, "-p", '{"metadata": {"finalizers": null}}')
+                raise
+
+    lab.apply("apiVersion: v1\nkind: ConfigMap\nmetadata: {name: held, finalizers: [example.org/hold]}", namespace)
+    with pytest.raises(WaitTimeout, match="held"):
+        lab.delete("configmap", "held", namespace=namespace, timeout=0.5)
+    monkeypatch.setattr(patience.Deadline, "has_passed", False)
+    ReleasingLate(lab.name).delete("configmap", "held", namespace=namespace, timeout=0.5)
+    assert "not found" in failure_of(lab.get, "configmap", "held", "-n", namespace)
+
+
+def test_the_released_functions_for_a_kubeconfig_work(lab, namespace):
+    file = lab.kubeconfig
+    text = json.dumps(pod("one"))
+    words = ("pod", "one", "-n", namespace)
+    assert not direct_writes.create_namespace(file, namespace)
+    assert direct_apply.create_new(file, text, namespace) is None
+    assert direct_apply.create_new(file, text, namespace) == direct_apply.Remainder(text)
+    assert direct_wait.wait_ready(file, ["one"], namespace, 60)
+    assert direct_get.get(file, words)["status"]["phase"] == "Running"
+    lab.wait_for("the pod is gone", direct_writes.delete(file, "pod", "one", namespace))
+    with pytest.raises(api_connection.KubectlFailure, match="not found"):
+        direct_get.get(file, words, reports_absence=True)
+
+
+def test_a_command_in_a_node_runs_as_under_moorings_exec(lab, programs):
+    script = "hostname; pwd; readlink /proc/self/ns/mnt /proc/self/ns/net /proc/self/ns/pid; echo $PATH; echo refused >&2; exit 7"
+    with no_programs():
+        assert lab.node("node-2", "hostname") == "node-2\n"
+        text = failure_of(lab.node, "node-2", "sh", "-c", script)
+    assert text == failure_of(programs.node, "node-2", "sh", "-c", script)
+    assert "has no node 'absent'" in failure_of(lab.node, "absent", "true")
