@@ -64,6 +64,13 @@ def _click_type(option: Option) -> Any:
     return int if option.parser is int else None
 
 
+def _parsed(option: Option, context: click.Context, parameter: click.Parameter, value: object) -> object:
+    try:
+        return None if value is None else option.parser(str(value))
+    except ValueError as error:
+        raise click.BadParameter(str(error)) from None
+
+
 def _click_option(name: str, option: Option) -> Callable[[Verb], Verb]:
     spellings = ["-n", flag(name)] if name == "namespace" else [flag(name)]
     if option.parser is bool:
@@ -72,7 +79,9 @@ def _click_option(name: str, option: Option) -> Callable[[Verb], Verb]:
     presence: dict[str, Any] = (
         {"required": True} if option.is_required else {"default": option.default, "show_default": bool(option.default)}
     )
-    return click.option(*spellings, type=_click_type(option), metavar=option.metavar, help=option.help, **presence)
+    return click.option(
+        *spellings, type=_click_type(option), callback=partial(_parsed, option), metavar=option.metavar, help=option.help, **presence
+    )
 
 
 def _target(text: str, name: str | None, *, is_of_cloud: bool = False) -> tuple[Lab, str]:

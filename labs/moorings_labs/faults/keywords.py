@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Annotated, TypedDict
 
@@ -58,15 +59,17 @@ class Option:
 
 
 def _signed_seconds(text: str) -> float:
+    with suppress(ValueError):
+        return float(text)
     seconds = flag_seconds(text.removeprefix("-"))
     if seconds is None:
-        return float(text)
+        raise ValueError(f"expected a duration such as 30s or 2m, or a number of seconds, got {text[:40]!r}")
     return float(-seconds if text.startswith("-") else seconds)
 
 
 def _duration(text: str) -> float:
-    seconds = flag_seconds(text)
-    if not seconds or seconds > MAX_DURATION_DAYS * 86400:
+    seconds = _signed_seconds(text)
+    if not 0 < seconds <= MAX_DURATION_DAYS * 86400:
         raise ValueError(f"expected a duration above 0 and up to {MAX_DURATION_DAYS}d, such as 30s, got {text[:40]!r}")
     return seconds
 
