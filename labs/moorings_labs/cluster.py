@@ -113,7 +113,7 @@ class Cluster:
         """
         from .faults import calls
 
-        return calls.start(self.name, kind, node, options, self.moorings, in_process=self._is_local, failure=CommandFailed)
+        return calls.start(self.name, kind, node, options, self.moorings, in_process=self._is_local, failure=CommandFailed, run=run)
 
     def kubectl(self, *words: str, stdin: str = "", check: bool = True, timeout: float = 90) -> Done:
         """Run the unmodified kubectl, for `timeout` or its own longer --timeout. Raises CommandTimeout, and CommandFailed with check."""

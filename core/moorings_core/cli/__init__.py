@@ -9,6 +9,7 @@ import errno
 import gc
 import os
 import sys
+from collections.abc import Callable
 from importlib import import_module
 
 import click
@@ -161,18 +162,23 @@ def _add_sbin_to_path() -> None:
 
 def main() -> None:
     """Run the command line."""
+    if sys.argv[1:] and sys.argv[1] in START_THRESHOLDS:
+        gc.set_threshold(START_THRESHOLDS[sys.argv[1]])
+    if sys.argv[1:2] == ["agent"]:
+        import_shutil_without_archives()
+    run_as_command(lambda: group(standalone_mode=False))
+
+
+def run_as_command(work: Callable[[], object]) -> None:
+    """Do the work of this process, and turn its errors into a message and an exit code."""
     from subprocess import TimeoutExpired
 
     from moorings_core.ports.errors import MooringsError, first_cause
 
     _add_sbin_to_path()
-    if sys.argv[1:] and sys.argv[1] in START_THRESHOLDS:
-        gc.set_threshold(START_THRESHOLDS[sys.argv[1]])
-    if sys.argv[1:2] == ["agent"]:
-        import_shutil_without_archives()
     try:
         try:
-            group(standalone_mode=False)
+            work()
         except BaseExceptionGroup as errors:  # what a verb's tasks raise together
             first = first_cause(errors)
             raise first from first.__cause__  # which decides the advice

@@ -15,7 +15,7 @@ from moorings_core.cli.options import OUTPUT, WAIT, with_dry_run
 from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_labs.faults.keywords import OPTIONS_BY_KIND, Choice, Number, Option, flag
 
-from .lab_argument import Verb, announce_lab, complete_nodes, one_of, resolve, target_of, with_lab, with_lab_options
+from .lab_argument import Verb, announce_lab, complete_nodes, one_of, resolve, with_lab, with_lab_options
 
 if TYPE_CHECKING:
     from moorings_labs.lab import Lab
@@ -85,13 +85,11 @@ def _click_option(name: str, option: Option) -> Callable[[Verb], Verb]:
 
 
 def _target(text: str, name: str | None, *, is_of_cloud: bool = False) -> tuple[Lab, str]:
+    from moorings_labs.faults.target_names import split_lab
     from moorings_labs.lab import find_lab
 
-    if is_of_cloud:
-        prefix, _, target = text.rpartition("/")
-        return find_lab(resolve(one_of(prefix or None, name))), target
-    name, target = target_of(text, name)
-    return find_lab(name), target
+    prefix, target = split_lab(text, is_of_cloud=is_of_cloud)
+    return find_lab(resolve(one_of(prefix, name))), target
 
 
 def _inject(kind: str, node_name: str, name: str | None, dry_run: bool = False, output: str = "text", **values: object) -> None:

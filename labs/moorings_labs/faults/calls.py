@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import json
 import os
+import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from dataclasses import asdict
 from functools import partial
 from subprocess import CompletedProcess
 
@@ -14,37 +17,50 @@ from moorings_core.ports.errors import MooringsError
 from moorings_labs import layout
 from moorings_labs.lab import find_lab
 
-from . import healing, injection, kinds, listing, records, target_names
+from . import cloud, healing, injection, kinds, listing, records, target_names
 from .handle import Fault
 from .keywords import flag
 from .planning import build_request
 from .processes import FaultError
 
+WORKER = [sys.executable, "-P", "-m", f"{__package__}.worker"]
+WORKER_SECONDS = 120
 Failure = Callable[[CompletedProcess[str]], Exception]
 Program = Callable[..., CompletedProcess[str]]
 
 
 def start(
-    lab: str, kind: str, target: str, options: Mapping[str, object], moorings: Program, *, in_process: bool, failure: Failure
+    lab: str,
+    kind: str,
+    target: str,
+    options: Mapping[str, object],
+    moorings: Program,
+    *,
+    in_process: bool,
+    failure: Failure,
+    run: Program | None = None,
 ) -> Fault:
     """Return a fault that is in effect. Raises `failure`.
 
-    Network faults run in this process, in a thread of their own, because the caller's may have a running event loop.
-    The others start nodes and tracers, which must not be children of a test, so the command runs them.
+    Network faults run in a thread of their own, because the caller's may have a running event loop. `run` starts `worker` for the others.
+    The command is left with dry runs, which only print, and with subclasses of `Cluster` that reach their lab through it.
     """
     given = {"owner": os.getpid()} | {name.replace("-", "_"): value for name, value in options.items() if value is not False}
     words = [target, *(flag(name) if value is True else f"{flag(name)}={value}" for name, value in given.items())]
-    if in_process and kind in kinds.KINDS and kinds.KINDS[kind].is_network and "component" not in options:
-        with _failing_as(failure, lab, [kind, *words]):
-            request = build_request(kind, _without_lab(lab, target), given)
+    if not in_process or run is None or options.get("dry_run"):
+        fault_id = moorings("fault", kind, *words).stdout.strip()
+        return Fault(lab, "" if options.get("dry_run") else fault_id, partial(_end, lab, fault_id, moorings, failure))
+    with _failing_as(failure, lab, [kind, *words]):
+        request = build_request(kind, _without_lab(lab, kind, target), given)
+        if kinds.KINDS[kind].is_network and not request.options.component:
             fault_id = call_in(own(), lambda: injection.inject(find_lab(lab), request).id)
-        return Fault(lab, fault_id, partial(_end, lab, fault_id, None, failure))
-    fault_id = moorings("fault", kind, *words).stdout.strip()
-    return Fault(lab, "" if options.get("dry_run") else fault_id, partial(_end, lab, fault_id, moorings, failure))
+            return Fault(lab, fault_id, partial(_end, lab, fault_id, None, failure))
+    fault_id = run([*WORKER, lab, json.dumps(asdict(request))], timeout=WORKER_SECONDS).stdout.strip()
+    return Fault(lab, fault_id, partial(_end, lab, fault_id, moorings, failure))
 
 
-def _without_lab(lab: str, text: str) -> str:
-    prefix, target = target_names.split_lab(text)
+def _without_lab(lab: str, kind: str, text: str) -> str:
+    prefix, target = target_names.split_lab(text, is_of_cloud=kind in cloud.KINDS)
     if prefix not in (None, lab):
         raise FaultError(f"two labs are named, {prefix!r} and {lab!r}: leave one out")
     return target

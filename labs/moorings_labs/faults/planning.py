@@ -31,6 +31,8 @@ class Request:
 
 def build_request(kind: str, target: str, given: Mapping[str, object]) -> Request:
     """Return the request for options as `Cluster.fault` and the command take them, with the kind's defaults. Raises FaultError."""
+    if kind not in OPTIONS_BY_KIND:
+        raise FaultError(f"there is no fault {kind!r}: choose from {', '.join(OPTIONS_BY_KIND)}")
     declarations = OPTIONS_BY_KIND[kind]
     if unknown := given.keys() - declarations.keys():
         raise FaultError(f"No such option '{flag(min(unknown))}'. {kind} takes {', '.join(map(flag, declarations))}")

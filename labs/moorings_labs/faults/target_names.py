@@ -7,8 +7,11 @@ from moorings_labs.lifecycle.name_validation import split_node
 from . import records
 
 
-def split_lab(text: str) -> tuple[str | None, str]:
+def split_lab(text: str, *, is_of_cloud: bool = False) -> tuple[str | None, str]:
     """Return the lab that a text names, if any, and the target, which may have slashes of its own."""
+    if is_of_cloud:
+        prefix, _, target = text.rpartition("/")
+        return prefix or None, target
     if name_grammar.parse(text) and not _is_in_named_lab(text):
         return None, text
     return split_node(text)

@@ -1,5 +1,6 @@
 """`Cluster.fault` and `moorings fault` ask for the same fault, and refuse the same mistakes."""
 
+import runpy
 from types import SimpleNamespace
 
 import pytest
@@ -84,3 +85,20 @@ def test_keywords_and_flags_are_refused_alike(injected, kind, keywords, text):
 def test_a_target_in_another_lab_is_refused():
     with pytest.raises(CommandFailed, match="two labs are named, 'other' and 'mine'"):
         Cluster("mine").fault("loss", "other/one")
+
+
+def test_the_worker_gets_the_request_that_the_test_has_built(injected, monkeypatch):
+    def run_here(words, timeout):
+        monkeypatch.setattr("sys.argv", words[-3:])
+        runpy.run_module(words[-3], run_name="__main__")
+        return SimpleNamespace(stdout="")
+
+    monkeypatch.setattr("moorings_labs.cluster.run", run_here)
+    Cluster("mine").fault("clock", "mine/one", seconds="-2m", owner=7)
+    assert injected == [Request("clock", "one", Options(seconds=-120), owner=7)]
+
+
+def test_an_unknown_kind_is_refused_with_the_known_ones():
+    with pytest.raises(CommandFailed, match="no fault 'lose': choose from partition") as failure:
+        Cluster("mine").fault("lose", "one")
+    assert failure.value.done.returncode == 2
