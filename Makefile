@@ -75,7 +75,7 @@ cli-reference: python  ## write the generated pages of docs/reference, and the i
 
 facts:  ## regenerate the facts about API kinds from upstream's Go modules
 	@scripts/setup.sh tests
-	@python -m moorings_core.scheme.generate
+	@python -m moorings_core.base.scheme.generate
 	@python -m moorings_gateway.crds.generate
 
 recording: setup  ## record a swap under load in a lab, for the README

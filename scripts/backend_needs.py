@@ -4,8 +4,8 @@ import re
 import tomllib
 from pathlib import Path
 
+from moorings_core.clusters.bundles.building import bundled_extras
 from moorings_core.config.needs import DeclaredNeed, all_needs
-from moorings_core.operations.bundles.building import bundled_extras
 from moorings_core.ports.needs import Need
 
 ROOT = Path(__file__).parents[1]

@@ -6,7 +6,7 @@ from pathlib import Path
 import yaml
 
 from moorings_cloud.metal import pool_definition
-from moorings_core.api.apiextensions import backend_swap_crd
+from moorings_core.swaps.api import backend_swap_crd
 
 FOLDER = Path(__file__).parents[1] / "deploy/chart/crd"
 

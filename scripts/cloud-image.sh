@@ -60,7 +60,7 @@ add_container_images() {
 import sys
 from pathlib import Path
 
-from moorings_core.component_helpers.probe_pods import IMAGE
+from moorings_core.base.component_helpers.probe_pods import IMAGE
 from moorings_labs.image.image_archive import busybox_archive
 
 busybox_archive(Path(sys.argv[1]), ("registry.k8s.io/pause:3.6", f"docker.io/library/{IMAGE}"))

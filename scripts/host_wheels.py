@@ -10,10 +10,10 @@ import sysconfig
 import tempfile
 from pathlib import Path
 
+from moorings_core.clusters.bundles import building
+from moorings_core.clusters.bundles.platforms import PYTHONS, Platform
+from moorings_core.clusters.bundles.wheels import BundleError
 from moorings_core.config.needs import all_needs
-from moorings_core.operations.bundles import building
-from moorings_core.operations.bundles.platforms import PYTHONS, Platform
-from moorings_core.operations.bundles.wheels import BundleError
 
 VERSION_COMMAND = ("/usr/bin/python3", "-c", "import sysconfig; print(sysconfig.get_python_version())")
 

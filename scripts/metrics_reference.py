@@ -13,10 +13,10 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from moorings_core.kubelet.cadvisor_exposition import FAMILIES
+from moorings_core.kubernetes.kubelet.cadvisor_exposition import FAMILIES
 
 ROOT = Path(__file__).parents[1]
-USES_METRICS = re.compile(r"prometheus_client|moorings_core\.(monitoring|api\.collectors)")
+USES_METRICS = re.compile(r"prometheus_client|moorings_core\.(base\.monitoring|kubernetes\.api\.collectors)")
 CONSTRUCTOR = re.compile(r"Metric|(Labelled|Native|_)?(?P<kind>counter|gauge|histogram)(MetricFamily|Family|Collector)?", re.IGNORECASE)
 WRAPPERS = ("api/collectors.py", "monitoring/metrics.py", "_counter", "_gauge", "_histogram")
 """Files and methods that pass on their callers' names"""
@@ -24,9 +24,9 @@ SERVER = "Servers: `/metrics` of the API"
 AGENT = "Agents: `/metrics` on port 10250"
 CADVISOR = "Agents: `/metrics/cadvisor`"
 SECTIONS = {
-    SERVER: r"core/(api(?!/endpoints/health\.py)|server|scheduler|controllers|health|monitoring)/",
+    SERVER: r"core/.*(api(?!/endpoints/health\.py)|server|scheduler|controllers|health|monitoring|store_backups)/|keys/certificates",
     "Servers: `/metrics/slis`": r"api/endpoints/health\.py",
-    AGENT: r"core/(agent|csi_sidecars|kubelet(?!/stats_provider))/|network_policy/|sync_metrics|^gateway/",
+    AGENT: r"/(agent|csi_sidecars|kubelet(?!/stats_provider))/|certificate_rotation|network_policy/|sync_metrics|^gateway/",
     "Agents: `/metrics/resource`": r"stats_provider",
     CADVISOR: r"cadvisor",
     "DNS: `/metrics` on port 9153": r"proxy/dns/",

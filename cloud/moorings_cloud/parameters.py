@@ -7,9 +7,9 @@ from collections.abc import Mapping
 from ipaddress import IPv4Network
 from typing import Any
 
-from moorings_core.bird.parameters import BGP, BIRD
 from moorings_core.config import parameter_types
 from moorings_core.config.parameter_types import LABELS, TEXT, TEXTS, shaped
+from moorings_core.network.bird.parameters import BGP, BIRD
 from moorings_core.ports.needs import Need
 from moorings_core.ports.parameters import Capability, Check, Declaration, Parameter, always
 from moorings_core.ports.shapes import Either, Field, Flag, ListOf, Number, Record, Whole, Words

@@ -2,5 +2,5 @@
 
 Imports moorings_core ports, kernel, client, config, log and scheme.selectors only. Data: CNI calls, Nodes, Pods, Namespaces and
 NetworkPolicies in; links, addresses, routes and nftables elements out. Which transport is used when is not decided here but by
-`moorings_core.pod_network.announcements`.
+`moorings_core.network.announcements`.
 """

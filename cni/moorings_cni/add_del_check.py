@@ -8,10 +8,10 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
 
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.namespaces import call_in, is_netns
 from moorings_core.kernel.rtnetlink import RtnetlinkError
-from moorings_core.log import get_logger
 from moorings_core.ports.network import Degraded, Network, NetworkError, NotReady
 
 from . import capabilities, delegate, errors, protocol, results

@@ -1,7 +1,7 @@
 """BGP for the transport `routed`: bird2 advertises this node's pod ranges to routers and learns their routes.
 
 Only pod ranges pass the filters, in both directions. bird's own routes (protocol `bird`) have a metric above ours: a route of ours wins as
-long as there is one. Sessions and the process are in moorings_core.bird.
+long as there is one. Sessions and the process are in moorings_core.network.bird.
 Source: BIRD 2 user guide, Kernel (learn, graceful restart).
 """
 
@@ -12,11 +12,11 @@ from dataclasses import replace
 from ipaddress import ip_network
 from typing import Any
 
-from moorings_core.addresses import Network
-from moorings_core.bird import daemon, sessions
-from moorings_core.bird.sessions import BgpConfig, Part
+from moorings_core.base.addresses import Network
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Route
+from moorings_core.network.bird import daemon, sessions
+from moorings_core.network.bird.sessions import BgpConfig, Part
 from moorings_core.ports.network import NetworkError, Peer
 
 from . import routes

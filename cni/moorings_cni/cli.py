@@ -8,6 +8,9 @@ from pathlib import Path
 
 import click
 
+from moorings_core.base.terminal.output import printable
+from moorings_core.base.terminal.plan_review import announce_host
+from moorings_core.base.terminal.plans import Method, PlanStep
 from moorings_core.cli.cluster_options import (
     LAB_ARGUMENT,
     ChosenCluster,
@@ -25,9 +28,6 @@ from moorings_core.cli.options import (
     refuse_with_from_cluster,
     with_dry_run,
 )
-from moorings_core.terminal.output import printable
-from moorings_core.terminal.plan_review import announce_host
-from moorings_core.terminal.plans import Method, PlanStep
 
 KUBECONFIG = click.option(
     "--kubeconfig",
@@ -113,9 +113,9 @@ def serve(
     import asyncio
     import socket
 
+    from moorings_core.base.log import setup_logging
+    from moorings_core.base.supervise import until_stopped
     from moorings_core.kernel import open_file_limit
-    from moorings_core.log import setup_logging
-    from moorings_core.supervise import until_stopped
 
     from . import standalone, status
     from .cleanup import require_no_server
@@ -251,7 +251,7 @@ def suggest(namespace: str, duration: str, file: Path | None, include_dropped: b
     """
     from contextlib import suppress
 
-    from moorings_core.terminal.signals import ended_by_signals
+    from moorings_core.base.terminal.signals import ended_by_signals
 
     from .flows.suggestions import command, saved_flows
     from .flows.suggestions.traffic import NAMESPACE_NAME, Traffic
@@ -279,7 +279,7 @@ def suggest(namespace: str, duration: str, file: Path | None, include_dropped: b
 
 
 def _seconds(duration: str) -> float:
-    from moorings_core.values.durations import flag_seconds
+    from moorings_core.base.values.durations import flag_seconds
 
     seconds = flag_seconds(duration) or 0
     if seconds <= 0:
@@ -355,10 +355,10 @@ def flows(
     import asyncio
     from contextlib import suppress
 
+    from moorings_core.base.terminal.signals import ended_by_signals
     from moorings_core.client.flows.selection import Selection
     from moorings_core.client.http import HttpClient
     from moorings_core.ports.errors import BadRequest
-    from moorings_core.terminal.signals import ended_by_signals
 
     from .flows.printer import Printer
 

@@ -16,7 +16,8 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
-from moorings_core import problems
+from moorings_core.base import problems
+from moorings_core.base.log import get_logger
 from moorings_core.client.resources import NODES
 from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.config import backends
@@ -24,9 +25,8 @@ from moorings_core.kernel import nftables
 from moorings_core.kernel.namespaces import identity, own
 from moorings_core.kernel.rtnetlink import Monitor, RtnetlinkError
 from moorings_core.kernel.rtnetlink.monitor import is_of_peer
-from moorings_core.log import get_logger
-from moorings_core.pod_network.announcements import view_of
-from moorings_core.pod_network.peers import facts, read, spec_ranges
+from moorings_core.network.announcements import view_of
+from moorings_core.network.peers import facts, read, spec_ranges
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.network import Attachment, NetworkBackend, NetworkError, NotReady, Transport

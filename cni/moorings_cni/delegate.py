@@ -12,7 +12,7 @@ from ipaddress import ip_interface
 from subprocess import DEVNULL
 from typing import Any
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.kernel.open_file_limit import with_initial_limit
 
 from .errors import FAILED, INVALID_CONFIG, IO_FAILURE, CniError

@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from ipaddress import ip_address
 from typing import NamedTuple
 
+from moorings_core.base.component_helpers.egress_addresses import EgressRequest, parse
 from moorings_core.client.events import EventType
-from moorings_core.component_helpers.egress_addresses import EgressRequest, parse
 from moorings_core.ports.network import EGRESS_ADDRESSES, EGRESS_HELD, Peer
 from moorings_core.ports.node import FOLLOWS_SWAPS
 from moorings_core.ports.objects import Object

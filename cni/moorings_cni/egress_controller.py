@@ -7,16 +7,16 @@ import time
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 
-from moorings_core import problems
+from moorings_core.base import problems
+from moorings_core.base.component_helpers.egress_addresses import LEASE_NAMESPACE, holder_of, leased_address, parse, requested, trimmed
+from moorings_core.base.log import get_logger
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import LEASES, NAMESPACES, NODES
-from moorings_core.component_helpers.egress_addresses import LEASE_NAMESPACE, holder_of, leased_address, parse, requested, trimmed
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.nftables import NftablesError
 from moorings_core.kernel.rtnetlink import RtnetlinkError
-from moorings_core.log import get_logger
-from moorings_core.pod_network.peers import PeerView, facts, resolve_peers
+from moorings_core.network.peers import PeerView, facts, resolve_peers
 from moorings_core.ports.errors import ApiError, NotFound, reason_of
 from moorings_core.ports.network import EGRESS_HELD, EGRESS_LEASE, Attachment, AttachmentKey, NetworkError, Peer
 from moorings_core.ports.node import NodeContext

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from ipaddress import ip_address
 
-from moorings_core.component_helpers.egress_addresses import EgressRequest
+from moorings_core.base.component_helpers.egress_addresses import EgressRequest
 from moorings_core.ports.network import Attachment, Peer
 
 from . import egress_rules

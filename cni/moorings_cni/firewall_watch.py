@@ -15,9 +15,9 @@ from contextlib import closing, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from moorings_core import problems
+from moorings_core.base import problems
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import nftables
-from moorings_core.log import get_logger
 
 from .nat_rules import INET
 

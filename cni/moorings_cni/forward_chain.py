@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from moorings_core import problems
+from moorings_core.base import problems
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import nftables
-from moorings_core.log import get_logger
 
 from .nat_rules import FORWARD_MARK
 

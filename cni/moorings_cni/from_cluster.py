@@ -7,13 +7,13 @@ from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
-from moorings_core.bird.daemon import PODS, Bird
-from moorings_core.log import get_logger
+from moorings_core.base.log import get_logger
+from moorings_core.network.bird.daemon import PODS, Bird
 from moorings_core.ports.network import NetworkError
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.runtime import CniDirectories
-from moorings_core.standalone.network import KubeletNetwork, forget_foreign_plugin
-from moorings_core.standalone.node import Host, NodePort, serve_node
+from moorings_core.processes.standalone.network import KubeletNetwork, forget_foreign_plugin
+from moorings_core.processes.standalone.node import Host, NodePort, serve_node
 
 from . import cleanup, install, pod_hold, status
 from .flows import aggregated_api

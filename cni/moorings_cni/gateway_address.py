@@ -10,12 +10,12 @@ import asyncio
 from collections.abc import Collection, Iterable, Sequence
 from ipaddress import ip_interface
 
-from moorings_core import problems
-from moorings_core.addresses import Network
+from moorings_core.base import problems
+from moorings_core.base.addresses import Network
 from moorings_core.client.resources import NODES
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Connection, Request, RtnetlinkError
-from moorings_core.pod_network import gateway_ports
+from moorings_core.network import gateway_ports
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.gateway import RECOGNIZED, SERVED_PORTS, SOURCE_ADDRESSES, selects
 from moorings_core.ports.network import NetworkError

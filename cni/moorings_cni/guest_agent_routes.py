@@ -10,7 +10,7 @@ import socket
 from collections.abc import Sequence
 from ipaddress import ip_network
 
-from moorings_core import problems
+from moorings_core.base import problems
 from moorings_core.kernel.rtnetlink import connect
 
 PROTOCOL = 66

@@ -14,7 +14,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
 from moorings_core.ports.network import CNI_NETWORK
 from moorings_core.ports.node import NodeContext
 

@@ -17,7 +17,7 @@ from contextlib import suppress
 from dataclasses import asdict
 from ipaddress import ip_address, ip_network
 
-from moorings_core import release
+from moorings_core.base import release
 from moorings_core.ports.network import Attachment, AttachmentKey, Bandwidth, NetworkError, NotReady, PortMapping
 
 from .journal import Entry, Journal

@@ -10,8 +10,8 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
-from moorings_core.atomic_files import sync_directory
-from moorings_core.log import get_logger
+from moorings_core.base.atomic_files import sync_directory
+from moorings_core.base.log import get_logger
 
 log = get_logger(__name__)
 Entry = dict[str, Any]

@@ -13,9 +13,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from ipaddress import ip_address
 
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import nftables
 from moorings_core.kernel.nftables import Batch, BatchError, ChainSpec, Connection, SetSpec
-from moorings_core.log import get_logger
 from moorings_core.ports.network import Attachment, AttachmentKey, NetworkError
 
 from . import forward_chain, nat_rules, stale_flows

@@ -14,7 +14,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from dataclasses import dataclass
 from ipaddress import IPv4Address, IPv6Address, ip_address
 
-from moorings_core.addresses import Network, parse_network
+from moorings_core.base.addresses import Network, parse_network
 from moorings_core.kernel.nftables import SetSpec
 from moorings_core.kernel.rtnetlink.monitor import IS_POD_LINK, POD_LINKS
 from moorings_core.ports.network import Attachment, NetworkError, PortMapping

@@ -6,9 +6,9 @@ import json
 import re
 from typing import Any
 
-from moorings_core.bird.parameters import BGP, BIRD
 from moorings_core.config import parameter_types
 from moorings_core.config.parameter_types import TEXT, shaped
+from moorings_core.network.bird.parameters import BGP, BIRD
 from moorings_core.ports.needs import Need
 from moorings_core.ports.network import NetworkError
 from moorings_core.ports.parameters import Capability, Declaration, Parameter, always

@@ -7,11 +7,11 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from ipaddress import ip_address, ip_network
 
+from moorings_core.base.log import get_logger
 from moorings_core.client.informer import Informer
-from moorings_core.log import get_logger
-from moorings_core.pod_network.announcements import view_of
-from moorings_core.pod_network.peer_cache import PeerCache
-from moorings_core.pod_network.peers import read
+from moorings_core.network.announcements import view_of
+from moorings_core.network.peer_cache import PeerCache
+from moorings_core.network.peers import read
 from moorings_core.ports.network import NetworkError, Peer, PeerChange, Transport, TunnelTransport
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object

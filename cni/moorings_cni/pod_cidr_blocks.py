@@ -16,9 +16,9 @@ from ipaddress import IPv4Network, IPv6Network, ip_network, summarize_address_ra
 from itertools import islice
 from typing import Any
 
-from moorings_core.addresses import parse_network
+from moorings_core.base.addresses import parse_network
+from moorings_core.base.log import get_logger
 from moorings_core.client.resources import CONFIG_MAPS, NODES
-from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, NotFound
 from moorings_core.ports.network import CLAIMS, RANGES, NetworkError

@@ -9,10 +9,10 @@ from dataclasses import replace
 from typing import Protocol
 from weakref import WeakValueDictionary
 
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.namespaces import is_netns
 from moorings_core.kernel.rtnetlink import RtnetlinkError
-from moorings_core.log import get_logger
 from moorings_core.ports.network import Attachment, AttachmentKey, NetworkError, NotReady, PodRequest
 
 from . import pod_mtu, stale_flows, veth

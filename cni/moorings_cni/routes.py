@@ -9,10 +9,10 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from ipaddress import ip_address, ip_network
 
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Forwarding, Neighbour, Request, Route, Rule
 from moorings_core.kernel.rtnetlink.objects import MAIN, UNICAST
-from moorings_core.log import get_logger
 from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError, Peer
 
 log = get_logger(__name__)

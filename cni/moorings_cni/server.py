@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Mapping
 from pathlib import Path
 
-from moorings_core.log import get_logger
+from moorings_core.base.log import get_logger
 from moorings_core.ports.network import Network
 
 from . import add_del_check

@@ -7,11 +7,11 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import closing, contextmanager
 from ipaddress import ip_address
 
-from moorings_core import problems
+from moorings_core.base import problems
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.conntrack import Conntrack, Flow
 from moorings_core.kernel.rtnetlink.objects import LOCAL
-from moorings_core.log import get_logger
 from moorings_core.ports.network import Attachment, PortMapping
 
 from .egress_rules import MARK

@@ -13,16 +13,16 @@ from functools import partial
 from ipaddress import ip_network
 from pathlib import Path
 
+from moorings_core.base.log import get_logger
+from moorings_core.base.supervise import supervise
 from moorings_core.client.http import HttpClient
 from moorings_core.kernel import nftables, rtnetlink
 from moorings_core.kernel.rtnetlink import Monitor, RtnetlinkError
-from moorings_core.log import get_logger
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.network import NetworkError
 from moorings_core.ports.node import NodeContext
-from moorings_core.standalone.connection import wait_for_addresses
-from moorings_core.standalone.network_condition import keep_available
-from moorings_core.supervise import supervise
+from moorings_core.processes.standalone.connection import wait_for_addresses
+from moorings_core.processes.standalone.network_condition import keep_available
 
 from . import install, uplink
 from .component import boot_id

@@ -8,7 +8,7 @@ from functools import partial
 from prometheus_client import CollectorRegistry
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 
-from moorings_core.standalone.status import Status
+from moorings_core.processes.standalone.status import Status
 
 from . import install, server, veth
 from .standalone import Options

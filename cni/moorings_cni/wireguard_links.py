@@ -8,13 +8,13 @@ from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Any
 
-from moorings_core import programs
+from moorings_core.base import programs
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.namespaces import call_in_new
 from moorings_core.kernel.rtnetlink import Connection, Link, RtnetlinkError
 from moorings_core.kernel.wireguard import module, userspace
 from moorings_core.kernel.wireguard.control import Control
-from moorings_core.log import get_logger
 from moorings_core.ports.network import NetworkError
 
 log = get_logger(__name__)

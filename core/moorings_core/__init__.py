@@ -4,6 +4,6 @@ Core imports no backend (moorings_cni, _csi, _proxy, _cloud): it finds them by e
 Data comes in over the Kubernetes API (`api`), is kept by a store (`store`) and goes out by CRI, CNI and CSI on the nodes.
 """
 
-from . import compatibility
+from .base import compatibility
 
 compatibility.install()

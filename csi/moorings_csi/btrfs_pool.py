@@ -14,7 +14,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from uuid import uuid4
 
-from moorings_core.atomic_files import sync_directory
+from moorings_core.base.atomic_files import sync_directory
 from moorings_core.kernel import btrfs
 
 from .consistent_copies import consistent_copies

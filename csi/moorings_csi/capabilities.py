@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from moorings_core.protos import csi_pb2 as csi
-from moorings_core.suggestions import nearest
+from moorings_core.base.protos import csi_pb2 as csi
+from moorings_core.base.suggestions import nearest
 
 from .errors import InvalidRequest
 from .loop_files import LIMITS, READ_AHEAD

@@ -56,10 +56,10 @@ def csi(
 
     Example: moorings csi --endpoint unix:///run/csi.sock --pool image --root /var/lib/volumes
     """
+    from moorings_core.base.log import setup_logging
+    from moorings_core.base.supervise import until_stopped
     from moorings_core.config.backends import check, installed
     from moorings_core.kernel import open_file_limit
-    from moorings_core.log import setup_logging
-    from moorings_core.supervise import until_stopped
 
     from .driver import POOLS, Driver, DriverOptions
     from .ledger import Role
@@ -104,7 +104,7 @@ def csi(
 
 
 async def _with_status(work: Coroutine[None, None, None], endpoint: Path, address: str) -> None:
-    from moorings_core.standalone.status import Status, socket_obstacle
+    from moorings_core.processes.standalone.status import Status, socket_obstacle
 
     await Status(partial(socket_obstacle, endpoint)).beside(work, address)
 

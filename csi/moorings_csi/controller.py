@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from moorings_core.protos import csi_pb2 as csi
-from moorings_core.threads import in_thread
+from moorings_core.base.protos import csi_pb2 as csi
+from moorings_core.base.threads import in_thread
 
 from . import capabilities, encryption
 from .errors import InvalidRequest, NoSuchVolume, PoolFull

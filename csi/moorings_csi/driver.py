@@ -17,13 +17,13 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from moorings_core.entry_points import version
+from moorings_core.base.entry_points import version
+from moorings_core.base.log import get_logger
+from moorings_core.base.protos import csi_pb2 as csi
+from moorings_core.base.protos.services import CONTROLLER, GROUP_CONTROLLER, IDENTITY, INVENTORY, NODE
+from moorings_core.base.values.quantity import to_int
 from moorings_core.kernel import io_limits
-from moorings_core.log import get_logger
 from moorings_core.ports.node import NodeContext
-from moorings_core.protos import csi_pb2 as csi
-from moorings_core.protos.services import CONTROLLER, GROUP_CONTROLLER, IDENTITY, INVENTORY, NODE
-from moorings_core.values.quantity import to_int
 
 from . import pool_filesystem
 from .controller import DriverTopology

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from moorings_core.base.protos import csi_pb2 as csi
+from moorings_core.base.values.quantity import to_int
 from moorings_core.kernel import mounts
-from moorings_core.protos import csi_pb2 as csi
-from moorings_core.values.quantity import to_int
 
 from . import capabilities
 from .errors import InvalidRequest, NoSuchVolume

@@ -17,8 +17,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from moorings_core.base.polling import Attempts
 from moorings_core.kernel import parent_death_signal
-from moorings_core.polling import Attempts
 from moorings_core.ports.node import NodeContext
 
 from .errors import StorageError

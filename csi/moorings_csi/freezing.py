@@ -6,7 +6,7 @@ import subprocess
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.kernel import filesystems
 
 GUARD = 'read -r _ || for path; do "$0" --unfreeze "$path"; done'

@@ -6,9 +6,9 @@ import errno
 import os
 from pathlib import Path
 
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.kernel import ext4, mounts, remote_mounts
 from moorings_core.ports.storage import DEAD_VOLUME
-from moorings_core.protos import csi_pb2 as csi
 
 from .errors import FailedPrecondition
 

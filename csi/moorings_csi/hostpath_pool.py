@@ -8,8 +8,8 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
-from moorings_core import programs
-from moorings_core.atomic_files import sync_directory
+from moorings_core.base import programs
+from moorings_core.base.atomic_files import sync_directory
 from moorings_core.kernel import filesystems
 from moorings_core.kernel.parent_death_signal import tied
 

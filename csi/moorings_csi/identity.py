@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from google.protobuf.wrappers_pb2 import BoolValue
 
-from moorings_core.protos import csi_pb2 as csi
+from moorings_core.base.protos import csi_pb2 as csi
 
 from .ledger import Role
 from .pool import Features

@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping, Sequence
 
-from moorings_core.component_helpers.claim_records import CREATED, MAX_FIELDS, NAME, VALUE
-from moorings_core.protos import csi_pb2 as csi
+from moorings_core.base.component_helpers.claim_records import CREATED, MAX_FIELDS, NAME, VALUE
+from moorings_core.base.protos import csi_pb2 as csi
 
 from .errors import InvalidRequest
 from .messages import require

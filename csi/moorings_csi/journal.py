@@ -15,8 +15,8 @@ from dataclasses import asdict, fields
 from pathlib import Path
 from typing import Any, Generic, Protocol, TypeVar
 
-from moorings_core.atomic_files import sync_directory
-from moorings_core.log import get_logger
+from moorings_core.base.atomic_files import sync_directory
+from moorings_core.base.log import get_logger
 
 from .errors import DamagedRecord
 

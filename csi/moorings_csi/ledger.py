@@ -10,7 +10,7 @@ from functools import wraps
 from pathlib import Path
 from typing import Concatenate, Literal, ParamSpec, Protocol, TextIO, TypeVar
 
-from moorings_core import file_lock, release
+from moorings_core.base import file_lock, release
 
 from .errors import PoolFull, StorageError
 from .journal import Journal

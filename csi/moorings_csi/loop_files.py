@@ -8,9 +8,9 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
-from moorings_core.atomic_files import sync_directory
+from moorings_core.base.atomic_files import sync_directory
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import filesystems, io_limits, loop_devices, mounts
-from moorings_core.log import get_logger
 
 from . import luks
 from .errors import PoolFull, StorageError

@@ -16,11 +16,11 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core.base import programs
+from moorings_core.base.log import get_logger
 from moorings_core.config.needs import missing_program
 from moorings_core.kernel import block_devices, device_mapper
 from moorings_core.kernel.parent_death_signal import tied
-from moorings_core.log import get_logger
 
 from . import direct_io, encryption, mkfs, udev_rule
 from .direct_io import BLOCK

@@ -8,8 +8,8 @@ import threading
 from collections.abc import Sequence
 from pathlib import Path
 
-from moorings_core import programs
-from moorings_core.bounded_cache import BoundedCache
+from moorings_core.base import programs
+from moorings_core.base.bounded_cache import BoundedCache
 from moorings_core.kernel import filesystems
 from moorings_core.kernel.open_file_limit import with_initial_limit
 

@@ -9,9 +9,9 @@ from __future__ import annotations
 from functools import partial
 from pathlib import Path
 
+from moorings_core.base.protos import csi_pb2 as csi
+from moorings_core.base.threads import in_thread
 from moorings_core.kernel import mounts
-from moorings_core.protos import csi_pb2 as csi
-from moorings_core.threads import in_thread
 
 from . import capabilities, health, luks, target_path
 from .controller import DriverTopology

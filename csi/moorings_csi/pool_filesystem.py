@@ -8,9 +8,9 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from moorings_core.atomic_files import sync_directory
+from moorings_core.base.atomic_files import sync_directory
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import ext4, filesystems, loop_devices, mounts
-from moorings_core.log import get_logger
 
 from . import mkfs
 from .errors import FailedPrecondition, StorageError

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import partial
 
-from moorings_core.component_helpers.claim_records import BLOCK, ClaimRecord
-from moorings_core.protos import csi_pb2 as csi
+from moorings_core.base.component_helpers.claim_records import BLOCK, ClaimRecord
+from moorings_core.base.protos import csi_pb2 as csi
 
 from . import inventory
 from .ephemeral import INLINE

@@ -10,9 +10,9 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
 
-from moorings_core.log import get_logger
-from moorings_core.protos import registration_pb2 as registration
-from moorings_core.protos.services import REGISTRATION
+from moorings_core.base.log import get_logger
+from moorings_core.base.protos import registration_pb2 as registration
+from moorings_core.base.protos.services import REGISTRATION
 
 from .server import serving
 

@@ -12,8 +12,8 @@ import grpc
 import grpc.aio
 from google.protobuf.message import Message
 
-from moorings_core.log import get_logger
-from moorings_core.protos.services import Method
+from moorings_core.base.log import get_logger
+from moorings_core.base.protos.services import Method
 
 from . import errors
 

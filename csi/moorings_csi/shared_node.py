@@ -10,10 +10,10 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 from pathlib import Path
 
+from moorings_core.base.protos import csi_pb2 as csi
+from moorings_core.base.threads import in_thread
 from moorings_core.kernel import mounts, remote_mounts
 from moorings_core.kernel.remote_mounts import ClientEnded, RemoteMountError
-from moorings_core.protos import csi_pb2 as csi
-from moorings_core.threads import in_thread
 
 from . import capabilities, health, target_path
 from .errors import FailedPrecondition, NameTaken, NoSuchVolume, Unavailable

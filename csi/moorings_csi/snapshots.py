@@ -8,7 +8,7 @@ from dataclasses import replace
 from functools import partial
 from uuid import uuid4
 
-from moorings_core.log import get_logger
+from moorings_core.base.log import get_logger
 
 from .errors import InvalidRequest, NameTaken, NoSuchSnapshot, NoSuchVolume, StorageError
 from .failpoints import failpoint

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from pathlib import Path
 
+from moorings_core.base.log import get_logger
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.kernel import block_devices, filesystems, mounts
-from moorings_core.log import get_logger
-from moorings_core.protos import csi_pb2 as csi
 
 from . import health, luks, mkfs, target_path
 from .errors import FailedPrecondition, InvalidRequest, NameTaken

@@ -8,8 +8,8 @@ import stat
 from collections.abc import Sequence
 from pathlib import Path
 
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.kernel import ext4, mounts
-from moorings_core.protos import csi_pb2 as csi
 
 from .capabilities import Mode
 from .errors import FailedPrecondition, NameTaken

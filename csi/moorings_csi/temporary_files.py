@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Literal
 from uuid import uuid4
 
-from moorings_core import file_lock
+from moorings_core.base import file_lock
 
 
 @contextmanager

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core.base import programs
+from moorings_core.base.log import get_logger
 from moorings_core.kernel.device_mapper import LUKS_PREFIX
-from moorings_core.log import get_logger
 
 log = get_logger(__name__)
 FILE = Path("/run/udev/rules.d/61-moorings-luks.rules")

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Any, TypeVar
 
-from moorings_core.threads import in_thread
+from moorings_core.base.threads import in_thread
 
 from .errors import OperationPending
 

@@ -8,7 +8,7 @@ from contextlib import nullcontext
 from dataclasses import replace
 from uuid import uuid4
 
-from moorings_core.log import get_logger
+from moorings_core.base.log import get_logger
 
 from . import luks, mkfs
 from .errors import (

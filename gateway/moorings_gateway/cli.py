@@ -35,8 +35,8 @@ def trace(url: str, method: str, headers: tuple[str, ...], cluster: ChosenCluste
     """
     import json
 
+    from moorings_core.base.terminal.output import printable
     from moorings_core.client.tracing import explanation, requests
-    from moorings_core.terminal.output import printable
 
     from .route_tracer import judged_routes
     from .trace import Request, Step

@@ -10,8 +10,8 @@ from typing import Literal, NotRequired, TypedDict
 
 import orjson
 
+from moorings_core.base.release import FORMATS, require_format
 from moorings_core.ports.objects import Object
-from moorings_core.release import FORMATS, require_format
 
 HTTP = "ingress:80"
 HTTPS = "ingress:443"

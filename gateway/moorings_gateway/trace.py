@@ -9,7 +9,7 @@ from ipaddress import ip_address, ip_network
 from typing import Any, NamedTuple
 from urllib.parse import parse_qsl, urlsplit
 
-from moorings_core.addresses import url_host
+from moorings_core.base.addresses import url_host
 
 from .matching import REGEX, host_patterns, normalized, path_key, regex_length
 from .model import Actions, Backend, Condition, Frontend, Listener, Rule

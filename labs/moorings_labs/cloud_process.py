@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 from typing import TypedDict
 
-from moorings_core.polling import Attempts
+from moorings_core.base.polling import Attempts
 
 from .lab import LabError, LabTimeout
 from .layout import Layout

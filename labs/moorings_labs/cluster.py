@@ -19,7 +19,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Unpack
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.ports.errors import MooringsError
 
 from . import layout as layouts
@@ -369,7 +369,7 @@ class Cluster:
             timeout = max(deadline.remaining, 1)
 
     def _wait_for_selections(self, texts: Sequence[str], namespace: str, timeout: float) -> None:
-        from moorings_core.polling import Attempts
+        from moorings_core.base.polling import Attempts
 
         from . import pod_selection
         from .lab import find_lab

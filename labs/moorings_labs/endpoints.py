@@ -19,14 +19,14 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from moorings_core.base.scheme.selectors import parse_labels
+from moorings_core.base.suggestions import nearest
 from moorings_core.client import resources
 from moorings_core.kernel.namespaces import is_netns
 from moorings_core.kernel.rtnetlink import connect
 from moorings_core.kernel.rtnetlink.objects import SCOPE_UNIVERSE
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object, labels_of, name_of
-from moorings_core.scheme.selectors import parse_labels
-from moorings_core.suggestions import nearest
 
 from . import name_grammar
 from .access import api_snapshot

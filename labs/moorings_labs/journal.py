@@ -7,7 +7,7 @@ import time
 from contextlib import suppress
 from dataclasses import asdict, dataclass
 
-from moorings_core.file_lock import exclusive
+from moorings_core.base.file_lock import exclusive
 
 from .layout import Layout
 

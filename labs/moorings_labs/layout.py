@@ -10,7 +10,7 @@ from dataclasses import asdict, dataclass
 from ipaddress import IPv4Address, IPv4Network, IPv6Address
 from pathlib import Path
 
-from moorings_core import atomic_files, release
+from moorings_core.base import atomic_files, release
 from moorings_core.ports.cluster import LabNode
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.topology import TopologyConfig

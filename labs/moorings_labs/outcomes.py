@@ -53,7 +53,7 @@ def warn_unless_started(method: str, done: subprocess.CompletedProcess[str], ref
 
 def kubectl_seconds(words: Sequence[str]) -> float:
     """Return the time that kubectl needs to reach its own --timeout and report it; 0 without that flag."""
-    from moorings_core.values import durations
+    from moorings_core.base.values import durations
 
     own_words = words[: words.index("--")] if "--" in words else words
     for value in reversed(re.findall(r"(?:^| )--timeout[= ](\S+)", " ".join(map(str, own_words)))):

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, replace
 from typing import Literal
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
 
 from .layout import BrokenState, Layout
 

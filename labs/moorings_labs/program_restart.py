@@ -5,8 +5,8 @@ from __future__ import annotations
 import signal
 from collections.abc import Callable
 
-from moorings_core import patience
-from moorings_core.polling import Attempts, poll_async
+from moorings_core.base import patience
+from moorings_core.base.polling import Attempts, poll_async
 
 from .lab import LabTimeout
 from .layout import Layout

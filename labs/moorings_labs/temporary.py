@@ -13,7 +13,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.ports.errors import MooringsError
 
 from .bundled import cluster_files

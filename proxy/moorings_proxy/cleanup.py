@@ -9,7 +9,7 @@ from functools import partial
 from pathlib import Path
 from typing import TypeVar
 
-from moorings_core.component_helpers import dns_standby
+from moorings_core.base.component_helpers import dns_standby
 from moorings_core.config import backends
 from moorings_core.ports.cleanup import CleanupContext, Removal
 from moorings_core.ports.proxy import InspectableProxy, Proxy, ProxySettings, StandaloneProxy

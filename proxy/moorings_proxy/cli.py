@@ -7,9 +7,9 @@ from pathlib import Path
 
 import click
 
+from moorings_core.base.terminal.plan_review import announce_host
+from moorings_core.base.terminal.plans import Method, PlanStep
 from moorings_core.cli.options import EXISTING_FILE, FROM_CLUSTER, LOG_LEVEL, STATUS_ADDRESS, refuse_with_from_cluster, with_dry_run
-from moorings_core.terminal.plan_review import announce_host
-from moorings_core.terminal.plans import Method, PlanStep
 
 ROOT = Path("/var/lib/moorings/proxy")
 
@@ -64,8 +64,8 @@ def proxy(
     """
     import asyncio
 
+    from moorings_core.base.log import setup_logging
     from moorings_core.kernel import malloc_trim, open_file_limit
-    from moorings_core.log import setup_logging
 
     from .standalone.run import Options, remove, serve
 

@@ -9,19 +9,19 @@ from dataclasses import replace
 from functools import partial
 from typing import Protocol
 
-from moorings_core import problems
+from moorings_core.base import problems
+from moorings_core.base.log import get_logger
+from moorings_core.base.monitoring.metrics import register_source
+from moorings_core.base.supervise import until
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICE_CIDRS, SERVICES
 from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.kernel import malloc_trim
-from moorings_core.log import get_logger
-from moorings_core.monitoring.metrics import register_source
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Key, Object
 from moorings_core.ports.proxy import Delta, NodePortProxy, PreparingProxy, Proxy, ProxyError, ProxySettings, ServiceEntry
 from moorings_core.ports.simulation import REAL_NODES
-from moorings_core.supervise import until
 
 from . import sync_metrics
 from .endpoint_selection import ZONE, NodeTopology, trim_service, trim_slice

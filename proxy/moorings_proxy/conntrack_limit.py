@@ -9,8 +9,8 @@ from __future__ import annotations
 
 import os
 
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import conntrack
-from moorings_core.log import get_logger
 
 log = get_logger(__name__)
 TIMEOUTS = {"established": 24 * 3600, "close_wait": 3600}

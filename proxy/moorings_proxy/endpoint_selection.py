@@ -10,8 +10,8 @@ from itertools import groupby
 from socket import AF_INET, AF_INET6, inet_ntop, inet_pton
 from typing import Any, NamedTuple
 
-from moorings_core.addresses import parse_address
-from moorings_core.component_helpers.source_ranges import requested_ranges
+from moorings_core.base.addresses import parse_address
+from moorings_core.base.component_helpers.source_ranges import requested_ranges
 from moorings_core.ports.objects import Object
 from moorings_core.ports.proxy import PROBE_PROXY, PROXY_NAME, SKIPPED_BY, Endpoint, ServiceEntry, ServicePort
 

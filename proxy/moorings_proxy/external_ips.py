@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from dataclasses import replace
 from ipaddress import ip_address, ip_network
 
+from moorings_core.base.log import get_logger
 from moorings_core.client.informer import Informer
-from moorings_core.log import get_logger
 from moorings_core.ports.objects import Key, Object, key_of
 from moorings_core.ports.proxy import ProxySettings, ServiceEntry
 

@@ -13,7 +13,7 @@ import time
 from collections.abc import Callable, Sequence
 from functools import partial
 
-from moorings_core.log import get_logger
+from moorings_core.base.log import get_logger
 from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import Delta
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from moorings_core.addresses import parse_address
+from moorings_core.base.addresses import parse_address
 from moorings_core.ports.objects import Object
 
 MAX_PER_NODE = 64

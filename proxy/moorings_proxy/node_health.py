@@ -13,8 +13,8 @@ from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
 from functools import partial
 
-from moorings_core.http.pages import PLAIN, Page, listen
-from moorings_core.log import get_logger
+from moorings_core.base.http.pages import PLAIN, Page, listen
+from moorings_core.base.log import get_logger
 from moorings_core.ports.objects import Object
 from moorings_core.ports.proxy import HEALTH_PORT
 

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from moorings_core.base.log import get_logger
 from moorings_core.client.events import EventRecorder
-from moorings_core.log import get_logger
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.proxy import ServiceEntry
 

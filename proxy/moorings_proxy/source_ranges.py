@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from ipaddress import ip_address, ip_network
 
-from moorings_core.component_helpers.source_ranges import requested_ranges, source_networks
+from moorings_core.base.component_helpers.source_ranges import requested_ranges, source_networks
 from moorings_core.ports.objects import Object
 
 MAX_ELEMENTS = 1000

@@ -11,8 +11,8 @@ from collections.abc import Collection, Iterator
 from contextlib import suppress
 from datetime import datetime
 
-from moorings_core.monitoring.histogram import exponential_buckets
-from moorings_core.monitoring.metrics import HistogramFamily, Metric
+from moorings_core.base.monitoring.histogram import exponential_buckets
+from moorings_core.base.monitoring.metrics import HistogramFamily, Metric
 from moorings_core.ports.objects import Object
 from moorings_core.ports.proxy import Delta
 

@@ -8,7 +8,7 @@ from contextlib import suppress
 from ipaddress import ip_address, ip_network
 from typing import cast
 
-from moorings_core.addresses import family_of
+from moorings_core.base.addresses import family_of
 from moorings_core.client.informer import IndexFunction, Informer
 from moorings_core.client.paging import all_of
 from moorings_core.client.resources import SERVICE_CIDRS

@@ -6,22 +6,22 @@ import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
-from moorings_core.api import bootstrap
-from moorings_core.api.access.authorizer import UnionAuthorizer
-from moorings_core.api.access.rbac import RbacAuthorizer
-from moorings_core.api.apiextensions.crd_controller import CrdController
-from moorings_core.api.formats.json_body import deep_copy
-from moorings_core.api.local_client import LocalClient
-from moorings_core.api.requests.context import MASTERS, Context, User, WriteOptions
-from moorings_core.api.rest_storage import RestStorage
+from moorings_core.base.scheme.custom_resources import served_kinds
+from moorings_core.base.scheme.kinds import Kind
 from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES, SERVICE_ACCOUNTS
-from moorings_core.controllers.framework import Controller
+from moorings_core.kubernetes.api import bootstrap
+from moorings_core.kubernetes.api.access.authorizer import UnionAuthorizer
+from moorings_core.kubernetes.api.access.rbac import RbacAuthorizer
+from moorings_core.kubernetes.api.apiextensions.crd_controller import CrdController
+from moorings_core.kubernetes.api.formats.json_body import deep_copy
+from moorings_core.kubernetes.api.local_client import LocalClient
+from moorings_core.kubernetes.api.requests.context import MASTERS, Context, User, WriteOptions
+from moorings_core.kubernetes.api.rest_storage import RestStorage
+from moorings_core.kubernetes.controllers.framework import Controller
+from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import NotFound, first_cause
 from moorings_core.ports.objects import Key, Object
-from moorings_core.scheme.custom_resources import served_kinds
-from moorings_core.scheme.kinds import Kind
-from moorings_core.store.memory import MemoryStore
 
 from .client import UserClient, wait_for_definition
 
@@ -70,7 +70,7 @@ class InMemoryApi:
     @asynccontextmanager
     async def running(self, *controllers: Controller) -> AsyncIterator[None]:
         """Run controllers until the end of the block. What ends them before ends the block, and is raised."""
-        from moorings_core.controllers.manager import Manager
+        from moorings_core.kubernetes.controllers.manager import Manager
 
         manager = Manager(LocalClient(self.core, ADMINISTRATOR), self.core.config, resources=[])
         manager.controllers = list(controllers)

@@ -6,15 +6,15 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import aclosing
 from typing import Any, cast
 
-from moorings_core import patience
-from moorings_core.api.access.attributes import Attributes
-from moorings_core.api.access.authorizer import UnionAuthorizer
-from moorings_core.api.apiextensions.crd_controller import CrdController
-from moorings_core.api.formats.json_body import deep_copy
-from moorings_core.api.local_client import LocalClient
-from moorings_core.api.requests.context import Guard, User
-from moorings_core.api.rest_storage import RestStorage
+from moorings_core.base import patience
 from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES
+from moorings_core.kubernetes.api.access.attributes import Attributes
+from moorings_core.kubernetes.api.access.authorizer import UnionAuthorizer
+from moorings_core.kubernetes.api.apiextensions.crd_controller import CrdController
+from moorings_core.kubernetes.api.formats.json_body import deep_copy
+from moorings_core.kubernetes.api.local_client import LocalClient
+from moorings_core.kubernetes.api.requests.context import Guard, User
+from moorings_core.kubernetes.api.rest_storage import RestStorage
 from moorings_core.ports.client import Create, Delete, ObjectList, Patch, PatchType, Propagation, Update, WatchEvent, Write
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object, Resource, key_of

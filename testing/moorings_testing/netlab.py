@@ -20,7 +20,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TypeVar
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.kernel import bpf, rtnetlink
 from moorings_core.kernel.namespaces import call_in, enter
 

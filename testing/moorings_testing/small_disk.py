@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core.base import programs
 
 
 class SmallDisk:

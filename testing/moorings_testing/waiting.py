@@ -7,7 +7,7 @@ import inspect
 from collections.abc import Awaitable, Callable
 from typing import Any, TypeVar, overload
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.ports.errors import NotFound
 
 T = TypeVar("T")

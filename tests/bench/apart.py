@@ -10,10 +10,10 @@ import uvloop
 
 from moorings_core.client.http import HttpClient
 from moorings_core.config import load_file
-from moorings_core.controllers.manager import Manager
-from moorings_core.scheduler.scheduler import Scheduler
-from moorings_core.server.main import tune_interpreter
-from moorings_core.simulated_nodes.simulator import simulate
+from moorings_core.kubernetes.controllers.manager import Manager
+from moorings_core.kubernetes.scheduler.scheduler import Scheduler
+from moorings_core.kubernetes.simulated_nodes.simulator import simulate
+from moorings_core.processes.server.main import tune_interpreter
 
 
 async def run(folder: Path, components: list[str]) -> None:

@@ -13,8 +13,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from moorings_core.pki.authority import Authority
-from moorings_core.pki.kubeconfig import kubeconfig
+from moorings_core.base.pki.authority import Authority
+from moorings_core.base.pki.kubeconfig import kubeconfig
 from tests.differential.peers import TOKENS, free_port
 
 UPSTREAM = Path(__file__).parents[2] / "build" / "upstream"

@@ -10,16 +10,16 @@ from pathlib import Path
 
 import uvloop
 
-from moorings_core.api.local_client import LocalClient
-from moorings_core.api.requests.context import User
-from moorings_core.api.rest_storage import RestStorage
 from moorings_core.client.resources import NAMESPACES, PODS, SERVICE_ACCOUNTS
+from moorings_core.kubernetes.api.local_client import LocalClient
+from moorings_core.kubernetes.api.requests.context import User
+from moorings_core.kubernetes.api.rest_storage import RestStorage
+from moorings_core.kubernetes.store.sqlite import SqliteStore
 from moorings_core.ports.client import Create, Write
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object
-from moorings_core.server.main import tune_interpreter
-from moorings_core.store.sqlite import SqliteStore
+from moorings_core.processes.server.main import tune_interpreter
 from moorings_testing import builders
 
 from .report import figure

@@ -20,11 +20,11 @@ from moorings_core.capacity.compaction import compact
 from moorings_core.capacity.manifests import Manifest
 from moorings_core.capacity.scenario import Scenario, answer
 from moorings_core.capacity.snapshot import Snapshot, without_collector
+from moorings_core.client.admin_client import with_client
 from moorings_core.client.resources import NODES, PODS, SERVICE_ACCOUNTS
-from moorings_core.operations.admin_client import with_client
+from moorings_core.kubernetes.scheduler.profiles.packing import PACKING
+from moorings_core.kubernetes.scheduler.profiles.profile import DEFAULT_PROFILE
 from moorings_core.ports.client import Create
-from moorings_core.scheduler.profiles.packing import PACKING
-from moorings_core.scheduler.profiles.profile import DEFAULT_PROFILE
 from moorings_testing import builders, until
 
 from . import api_servers

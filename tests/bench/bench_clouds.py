@@ -19,8 +19,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from moorings_core.kubelet.csi.client import CsiClient
-from moorings_core.protos import csi_pb2 as csi
+from moorings_core.base.protos import csi_pb2 as csi
+from moorings_core.kubernetes.kubelet.csi.client import CsiClient
 from tests.cloud_doubles.crash_search import CrashSearch
 from tests.cloud_doubles.fault_proxy import FaultProxy
 from tests.cloud_doubles.loopback_only import loopback_only

@@ -10,13 +10,13 @@ import gc
 import sys
 import time
 
-from moorings_core.api.local_client import LocalClient
-from moorings_core.api.requests.context import User
 from moorings_core.client.resources import DEVICE_CLASSES, NODES, PODS, RESOURCE_CLAIMS, RESOURCE_SLICES
+from moorings_core.kubernetes.api.local_client import LocalClient
+from moorings_core.kubernetes.api.requests.context import User
+from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
+from moorings_core.kubernetes.scheduler.scheduler import Scheduler
 from moorings_core.ports.client import Create, Patch
 from moorings_core.ports.objects import Object
-from moorings_core.scheduler.offline import OfflineScheduler
-from moorings_core.scheduler.scheduler import Scheduler
 from moorings_testing import in_memory_api
 from tests.unit.scheduler.dynamic_resources.objects import asking, claim, device_class, model, pod_of, resource_slice
 from tests.unit.scheduler.objects import node

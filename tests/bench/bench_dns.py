@@ -43,8 +43,8 @@ def serve(services: int) -> None:
     """Answer on a free port of loopback, and print it."""
     import uvloop
 
+    from moorings_core.base.log import setup_logging
     from moorings_core.client.resources import SERVICES
-    from moorings_core.log import setup_logging
     from moorings_core.ports.cluster import ClusterConfig
     from moorings_core.ports.node import NodeContext
     from moorings_proxy.dns.component import DnsComponent

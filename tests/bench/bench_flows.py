@@ -24,8 +24,8 @@ sys.path.insert(0, str(Path(__file__).parents[1] / "netns/cni"))
 from cni_support import Fabric, until
 from policy_world import World
 
+from moorings_core.base.http.message import Request
 from moorings_core.client.flows import sources
-from moorings_core.http.message import Request
 from moorings_core.kernel.namespaces import enter
 from tests.bench.rounds import ROUNDS, compare
 

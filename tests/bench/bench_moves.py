@@ -19,8 +19,8 @@ from pathlib import Path
 
 import yaml
 
-from moorings_core.volume_copy.rounds import Copy
-from moorings_core.volume_copy.target import LocalTarget
+from moorings_core.volumes.copier.rounds import Copy
+from moorings_core.volumes.copier.target import LocalTarget
 from moorings_labs.cluster import Cluster
 from moorings_labs.pytest_plugin import temporary_lab
 from moorings_testing import claim, pod

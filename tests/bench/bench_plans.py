@@ -10,10 +10,10 @@ import tempfile
 import timeit
 from pathlib import Path
 
+from moorings_core.client.admin_client import with_client
 from moorings_core.client.drain import read_placement
 from moorings_core.client.health import survey
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, SERVICE_ACCOUNTS
-from moorings_core.operations.admin_client import with_client
 from moorings_core.ports.client import Create, Patch
 from moorings_testing import builders
 

@@ -22,7 +22,7 @@ from cni_support import Fabric, until
 from policy_world import World
 
 from moorings_cni.network_policy.cluster_model import CLUSTER_POLICIES
-from moorings_core import problems
+from moorings_core.base import problems
 from moorings_core.client.resources import NAMESPACES, NETWORK_POLICIES, PODS
 from tests.bench.bench_flows import CHUNK, PORT, RESET
 from tests.bench.rounds import ROUNDS, alternate, compare

@@ -14,11 +14,11 @@ from random import Random
 from unittest.mock import patch
 
 from moorings_core.client.resources import EVENTS, NODES, PODS, REPLICA_SETS
+from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
+from moorings_core.kubernetes.scheduler.scheduler import Scheduler
 from moorings_core.ports.client import Create, ObjectList, WatchEvent
 from moorings_core.ports.objects import Object
-from moorings_core.scheduler.offline import OfflineScheduler
-from moorings_core.scheduler.scheduler import Scheduler
-from moorings_core.server.main import tune_interpreter
+from moorings_core.processes.server.main import tune_interpreter
 from moorings_testing import builders
 
 from .report import figure

@@ -23,9 +23,9 @@ import uvloop
 
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NAMESPACES, PODS, SERVICE_ACCOUNTS
+from moorings_core.kubernetes.scheduler.scheduler import MAX_BATCH
 from moorings_core.ports.client import Create, Delete, Write
 from moorings_core.ports.errors import ApiError
-from moorings_core.scheduler.scheduler import MAX_BATCH
 
 from . import scheduler_planes
 from .api_servers import Server, built

@@ -16,10 +16,10 @@ import tempfile
 import time
 from pathlib import Path
 
+from moorings_core.base.pki.authority import Authority
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES
 from moorings_core.kernel import open_file_limit
-from moorings_core.pki.authority import Authority
 from moorings_core.ports import dns
 from moorings_testing import node
 from tests.e2e.access.server_process import Server

@@ -13,11 +13,11 @@ from collections.abc import Callable
 from typing import Any
 from unittest.mock import patch
 
-from moorings_core.api.local_client import LocalClient
 from moorings_core.client.resources import NODES, POD_GROUPS, PODS, PRIORITY_CLASSES
+from moorings_core.kubernetes.api.local_client import LocalClient
+from moorings_core.kubernetes.scheduler.scheduler import Scheduler
 from moorings_core.ports.client import Create, Delete, Patch
 from moorings_core.ports.cluster import ClusterConfig, ServerConfig
-from moorings_core.scheduler.scheduler import Scheduler
 from moorings_testing import in_memory_api, until
 from moorings_testing.api import ADMINISTRATOR
 

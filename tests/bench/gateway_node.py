@@ -11,10 +11,10 @@ from pathlib import Path
 
 import uvloop
 
-from moorings_core.agent.main import GC_THRESHOLD
 from moorings_core.client.http import HttpClient
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext
+from moorings_core.processes.agent.main import GC_THRESHOLD
 from moorings_gateway.haproxy import create
 
 NODE = "node-1"

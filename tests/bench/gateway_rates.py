@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
-from moorings_core.pki.authority import Authority
+from moorings_core.base.pki.authority import Authority
 from moorings_core.ports.objects import Key
 from moorings_gateway.haproxy.configuration import Settings
 from moorings_gateway.haproxy.driver import Haproxy

@@ -6,8 +6,8 @@ import tempfile
 import time
 from pathlib import Path
 
+from moorings_core.client.admin_client import with_client
 from moorings_core.client.resources import NODES
-from moorings_core.operations.admin_client import with_client
 from moorings_testing import node
 from tests.e2e.access.server_process import Server
 

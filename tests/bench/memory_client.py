@@ -8,10 +8,10 @@ import itertools
 from collections.abc import AsyncIterator, Sequence
 from typing import Any
 
+from moorings_core.base.scheme.selectors import parse_labels
 from moorings_core.ports.client import ObjectList, WatchEvent
 from moorings_core.ports.errors import AlreadyExists, Conflict, NotFound
 from moorings_core.ports.objects import Key, Object, Resource, key_of
-from moorings_core.scheme.selectors import parse_labels
 
 
 class MemoryClient:

@@ -11,11 +11,11 @@ import uuid
 
 import orjson
 
-from moorings_core.api.cache.watch_cache import WatchCache
 from moorings_core.client.resources import PODS
+from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
+from moorings_core.kubernetes.simulated_nodes.pod_status import started
+from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.store import PutRecord
-from moorings_core.simulated_nodes.pod_status import started
-from moorings_core.store.memory import MemoryStore
 from moorings_testing import in_memory_api, pod
 
 THEN = "2030-01-01T00:00:00Z"

@@ -17,7 +17,7 @@ Plane = tuple[Server, Callable[[], None]]
 HELD = """
 import asyncio, signal
 from moorings_core.cli import main
-from moorings_core.scheduler.scheduler import Scheduler
+from moorings_core.kubernetes.scheduler.scheduler import Scheduler
 
 asked, run = [], Scheduler.run
 signal.signal(signal.SIGUSR2, lambda *_: asked.append(True))

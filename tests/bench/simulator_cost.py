@@ -13,8 +13,8 @@ from collections import Counter, defaultdict
 
 from moorings_core.client.resources import PODS
 from moorings_core.config import load_text
+from moorings_core.kubernetes.simulated_nodes.simulator import simulate
 from moorings_core.ports.client import Create, Delete, ObjectList, Patch, WatchEvent
-from moorings_core.simulated_nodes.simulator import simulate
 from moorings_testing import pod, until
 
 NODES, COUNT = 5000, 2000

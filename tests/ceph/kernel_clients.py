@@ -14,8 +14,8 @@ import tempfile
 import threading
 from pathlib import Path
 
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.kernel import mounts
-from moorings_core.protos import csi_pb2 as csi
 from moorings_csi.ceph import attachments, cephfs_node
 from moorings_csi.ceph.cephfs_mounts import Filesystem
 from moorings_csi.ceph.credentials import Credentials

@@ -8,9 +8,9 @@ import subprocess
 import time
 from pathlib import Path
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.kernel import loop_devices, mounts
-from moorings_core.kubelet.csi.client import CsiClient
+from moorings_core.kubernetes.kubelet.csi.client import CsiClient
 from moorings_csi.ceph.parameters import DIRECTORY, FILESYSTEM, POOL
 from moorings_labs.ceph import daemons, setup
 from moorings_testing.contracts.csi_volume import CsiDriver, CsiVolume

@@ -7,8 +7,8 @@ from datetime import UTC, datetime
 
 import pytest
 
-from moorings_core.kubelet.csi.client import CsiError
-from moorings_core.protos import csi_pb2 as csi
+from moorings_core.base.protos import csi_pb2 as csi
+from moorings_core.kubernetes.kubelet.csi.client import CsiError
 from moorings_csi.ceph.credentials import Credentials
 from moorings_csi.ceph.rbd_controller import RbdController
 from moorings_csi.disks.operations import Operations

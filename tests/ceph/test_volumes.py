@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.kernel import mounts
-from moorings_core.kubelet.csi.client import CsiError
+from moorings_core.kubernetes.kubelet.csi.client import CsiError
 from moorings_core.ports.cleanup import CleanupContext
-from moorings_core.protos import csi_pb2 as csi
 from moorings_csi.ceph import cleanup, images
 from moorings_testing.contracts.csi_volume import CsiVolume
 from moorings_testing.waiting import until

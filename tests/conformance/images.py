@@ -12,7 +12,7 @@ import subprocess
 from collections.abc import Collection, Iterator
 from pathlib import Path
 
-from moorings_core.pki.authority import Authority
+from moorings_core.base.pki.authority import Authority
 from moorings_labs.image import image_archive
 from moorings_labs.image.image_archive import Image
 

@@ -57,7 +57,7 @@ def binding(name: str, kind: str, role: str, user: str, *, namespace: str = "def
 
 
 def _born() -> Iterator[Case]:
-    facts = json.loads((ROOT / "core/moorings_core/api/access/roles.json").read_text())
+    facts = json.loads((ROOT / "core/moorings_core/kubernetes/api/access/roles.json").read_text())
     for plural, entries in facts.items():
         for name in entries:
             namespace, _, short = name.rpartition("/")

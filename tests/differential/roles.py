@@ -14,7 +14,7 @@ from typing import Any
 from . import peers
 from .peers import ROOT, Peer, Request
 
-FILE = ROOT / "core/moorings_core/api/access/roles.json"
+FILE = ROOT / "core/moorings_core/kubernetes/api/access/roles.json"
 KINDS = ("clusterroles", "clusterrolebindings", "roles", "rolebindings")
 OWN_LABEL = "kubernetes.io/bootstrapping"
 LAST = "token-cleaner"

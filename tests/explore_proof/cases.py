@@ -31,13 +31,13 @@ PLANTED = {
 # The code has moved on since these commits, so each edit switches off what its commit added.
 REVERTED = {
     # 82ef72b4 DNS: answer from a standby while the agent is away
-    "dns-standby": Edit("core/moorings_core/agent/main.py", "options.resolv_conf, PORT)", "options.resolv_conf)"),
+    "dns-standby": Edit("core/moorings_core/processes/agent/main.py", "options.resolv_conf, PORT)", "options.resolv_conf)"),
     # 2ab5180f Policies: stay closed through a flush, and skip empty sets
     "flush-guard": Edit("cni/moorings_cni/network_policy/flush_guard.py", "if not wanted:", "if True:"),
     # af3e5f37 Pods stay ready while all nodes are silent
-    "silent-nodes": Edit("core/moorings_core/controllers/nodelifecycle.py", "self._heartbeats(node).is_disrupted(now)", "False"),
+    "silent-nodes": Edit("core/moorings_core/kubernetes/controllers/nodelifecycle.py", "self._heartbeats(node).is_disrupted(now)", "False"),
     # 0dd06ab7 Agent: start pods again whose CNI result a power cut has emptied
-    "empty-cni-result": Edit("core/moorings_core/cri/remote_runtime.py", "cni_cache.UNREADABLE not in str(error)", "True"),
+    "empty-cni-result": Edit("core/moorings_core/kubernetes/cri/remote_runtime.py", "cni_cache.UNREADABLE not in str(error)", "True"),
     # 55474b25 Hold back a pod's stop signal until its Services' traffic has ended
-    "endpoint-drain": Edit("core/moorings_core/kubelet/pod_workers.py", "if not limit or observed.sandbox is None", "if True"),
+    "endpoint-drain": Edit("core/moorings_core/kubernetes/kubelet/pod_workers.py", "if not limit or observed.sandbox is None", "if True"),
 }

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from moorings_core.terminal.output import aligned
+from moorings_core.base.terminal.output import aligned
 
 from .cells import CELLS, FAULTS, TARGETS
 from .gaps import GAPS, Gap

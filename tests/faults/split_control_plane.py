@@ -17,8 +17,8 @@ from typing import Self
 
 import yaml
 
-from moorings_core.api.identity_lease import candidate_of, identity_of
 from moorings_core.kernel.nftables import libnftables
+from moorings_core.kubernetes.api.identity_lease import candidate_of, identity_of
 from moorings_labs.cluster import Cluster
 from moorings_labs.pytest_plugin import MOORINGS
 from tests.e2e.lab import places

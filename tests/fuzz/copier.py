@@ -2,7 +2,7 @@
 
 import io
 
-from moorings_core.volume_copy.wire import LENGTHS, Channel
+from moorings_core.volumes.copier.wire import LENGTHS, Channel
 
 
 class Socket:

@@ -4,10 +4,10 @@ import asyncio
 
 import h2.connection
 
-from moorings_core.http.connection_limits import ConnectionLimits
-from moorings_core.http.http2.bounded import PREFACE
-from moorings_core.http.http2.server_connection import ServerConnection
-from moorings_core.http.message import Response
+from moorings_core.base.http.connection_limits import ConnectionLimits
+from moorings_core.base.http.http2.bounded import PREFACE
+from moorings_core.base.http.http2.server_connection import ServerConnection
+from moorings_core.base.http.message import Response
 
 
 class Transport(asyncio.Transport):

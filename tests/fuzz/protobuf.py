@@ -2,8 +2,8 @@
 
 import orjson
 
-from moorings_core.scheme.protobuf_decoding import ProtobufError, decode
-from moorings_core.scheme.protobuf_encoding import encode
+from moorings_core.base.scheme.protobuf_decoding import ProtobufError, decode
+from moorings_core.base.scheme.protobuf_encoding import encode
 
 METADATA = {"name": "a", "labels": {"a": "b"}, "creationTimestamp": "2026-01-02T03:04:05Z", "managedFields": [{"fieldsV1": {"f:a": {}}}]}
 CONTAINER = {"name": "c", "resources": {"limits": {"cpu": "1"}}, "livenessProbe": {"tcpSocket": {"port": "http"}}}

@@ -72,13 +72,13 @@ def _vm(name: str, minutes: float = 35, **options) -> Suite:
 
 API = "core/api core/apis core/cel core/client core/http core/scheme core/server core/store core/values"
 NODE = "core/agent core/cri core/kernel core/kubelet core/protos"
-NETWORK = "cni cni/* proxy proxy/* core/pod_network core/kernel"
+NETWORK = "cni cni/* proxy proxy/* core/network core/kernel"
 STORAGE = "csi csi/disks core/csi_sidecars core/kubelet core/kernel"
-COMMANDS = "core core/cli core/config core/operations core/ports core/terminal"
+COMMANDS = "core core/cli core/config core/clusters core/ports core/terminal"
 LAB = "labs labs/access labs/host labs/image labs/lifecycle labs/networking labs/node"
 INSTRUMENTS = "labs/disks labs/faults labs/inside labs/instruments labs/links labs/picture labs/topology labs/tracing"
 CLOUDS = "cloud cloud/* labs/clouds labs/like"
-MOVES = "core/volume_copy core/volume_mover core/controllers"
+MOVES = "core/volumes core/controllers"
 
 ONLY_UNIT_TESTS = "core/capacity core/component_helpers core/simulated_nodes labs/_released"
 UNIT = _own("unit/all", "unit interface", f"{ONLY_UNIT_TESTS} {API} core/controllers core/scheduler testing scripts docs docs/*")
@@ -92,28 +92,28 @@ OWN = (
     _own("contracts/storage", "contracts/storage contracts/storage_vm contracts/volume_copy", f"{STORAGE} {MOVES} testing/contracts"),
     _own("contracts/store", "contracts/store contracts/store/test_etcd_watch.py", "core/store testing/contracts"),
     _own("contracts/node", "contracts", f"{NETWORK} core/cri testing/contracts"),
-    _own("netns/cni", "netns/cni", "cni cni/* core/bird core/kernel core/pod_network core/standalone testing"),
-    _own("netns/others", "netns", "proxy proxy/* cloud/metal core/bird core/kernel labs/links testing"),
+    _own("netns/cni", "netns/cni", "cni cni/* core/kernel core/network core/standalone testing"),
+    _own("netns/others", "netns", "proxy proxy/* cloud/metal core/network core/kernel labs/links testing"),
     _own("e2e/api", "e2e/api e2e/access", f"{API} core/pki core/monitoring"),
     _own("e2e/clients", "e2e/clients e2e/controllers", "core/api core/client core/controllers"),
     _own("e2e/lab", "e2e/lab", f"{NODE} {NETWORK} {LAB} core/api core/controllers core/scheduler core/swaps core/monitoring"),
     _own("e2e/storage", "e2e/storage e2e/store", f"{STORAGE} core/store"),
     _own("e2e/moves", "e2e/moves", f"{MOVES} csi"),
     _own("e2e/backups", "e2e/backups contracts/volume_backups", f"{MOVES} csi"),
-    _own("e2e/swaps", "e2e/swaps", f"core/swaps core/restarts core/operations {NETWORK} gateway gateway/*"),
-    _own("e2e/netlab", "e2e/netlab", f"{INSTRUMENTS} labs/bundled labs/networking labs/examples labs/topologies core/bird"),
+    _own("e2e/swaps", "e2e/swaps", f"core/swaps core/clusters {NETWORK} gateway gateway/*"),
+    _own("e2e/netlab", "e2e/netlab", f"{INSTRUMENTS} labs/bundled labs/networking labs/examples labs/topologies core/network"),
     _own("e2e/explore", "e2e/explore", "labs/explore"),
     _own("e2e/network-matrix", NETWORK_MATRIX, f"{NETWORK} gateway gateway/* labs/tracing"),
-    _own("e2e/hosts", "e2e/hosts", f"{COMMANDS} core/agent core/health core/pki core/restarts core/server"),
+    _own("e2e/hosts", "e2e/hosts", f"{COMMANDS} core/agent core/health core/pki core/server"),
     _own("e2e/clusters", "e2e/clusters", f"{COMMANDS} labs/like"),
-    _own("e2e/recovery", "e2e/recovery", f"core/operations core/store csi csi/disks {MOVES}"),
+    _own("e2e/recovery", "e2e/recovery", f"core/clusters core/store csi csi/disks {MOVES}"),
     _own("e2e/cli", "e2e/cli e2e/cli/test_what_if.py", f"{COMMANDS} {LAB} labs/cli labs/diagnostics labs/pytest_support core/capacity"),
     _own("e2e/rootless", "e2e/rootless", f"{LAB} labs/rootless labs/egress labs/pytest_support core/kernel"),
     _own("e2e/egress", "e2e/egress", "labs/egress labs/image", uses_proxy=True),
-    _own("e2e/check", "e2e/check", "core/operations"),
-    _own("e2e/monitoring", "e2e/monitoring", "core/health core/monitoring core/bird deploy/chart"),
+    _own("e2e/check", "e2e/check", "core/health"),
+    _own("e2e/monitoring", "e2e/monitoring", "core/health core/monitoring core/network deploy/chart"),
     _own("e2e/tutorials", "e2e/tutorials", "docs/tutorials core/cli labs/cli labs/bundled labs/examples"),
-    _own("e2e/upgrades", "e2e/upgrades", "core core/restarts core/operations labs labs/lifecycle labs/node"),
+    _own("e2e/upgrades", "e2e/upgrades", "core core/clusters labs labs/lifecycle labs/node"),
     _own("e2e/others", "e2e", "proxy proxy/* gateway gateway/* core/compatibility core/ports core/standalone labs/_released"),
     _own("install/all", INSTALLATION, "scripts labs/examples docs/tutorials", uses_proxy=True),
     _own("clouds/labs", "e2e/clouds", f"{CLOUDS} csi/disks"),
@@ -121,7 +121,7 @@ OWN = (
     _own("ceph/labs", "ceph/labs", "csi/ceph labs/ceph"),
     _own("samples/move-crashes", MOVE_CRASHES, MOVES),
     _own("samples/swap-crashes", SWAP_CRASHES, f"{MOVES} core/swaps"),
-    _own("samples/cloud-crashes", f"{CLOUD_CRASHES} {AWS_CLUSTER_CRASHES} {GCE_CLUSTER_CRASHES}", f"{CLOUDS} core/operations"),
+    _own("samples/cloud-crashes", f"{CLOUD_CRASHES} {AWS_CLUSTER_CRASHES} {GCE_CLUSTER_CRASHES}", f"{CLOUDS} core/clusters"),
     _own("samples/faults", "", f"{NODE} core/server labs/faults", command=FAULTS, parts=FAULT_SAMPLES, is_alone=True),
     _own("samples/upgrades", "", "core core/agent core/server core/store", command="python -m tests.upgrades 0.4.0"),
 )

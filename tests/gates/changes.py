@@ -12,6 +12,8 @@ from .catalog import SUITES
 from .suite import ROOT, Suite
 
 PACKAGE_PREFIX = "moorings_"
+GROUPS = ("core/base", "core/kubernetes", "core/processes")
+"""Folders whose subpackages have different suites"""
 SHARED = ("tests", "tests/support", "tests/gates", "testing", "labs/pytest_support")
 """Folders whose Python code nearly all suites use"""
 SHARED_FILES = ("pyproject.toml", "uv.lock", "Makefile", "labs/moorings_labs/cluster.py", "labs/moorings_labs/pytest_plugin.py")
@@ -28,8 +30,13 @@ def since(commit: str) -> list[str]:
 
 
 def folder_of(file: str) -> str:
-    """Return the first two folders of a path, without its Python package: "core/api" for core/moorings_core/api/access/rbac.py."""
+    """Return the first two folders of a path, without its Python package and GROUPS.
+
+    For core/moorings_core/kubernetes/api/access/rbac.py, that is "core/api".
+    """
     folders = [name for name in PurePosixPath(file).parent.parts if not name.startswith(PACKAGE_PREFIX)]
+    if "/".join(folders[:2]) in GROUPS:
+        del folders[1]
     return "/".join(folders[:2])
 
 

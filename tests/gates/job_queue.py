@@ -15,7 +15,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from moorings_core.patience import Deadline
+from moorings_core.base.patience import Deadline
 
 from . import verdict
 from .suite import ROOT

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field
 
-from moorings_core.release import VERSION
+from moorings_core.base.release import VERSION
 
 from . import changes
 from .job_queue import RESULTS, Result, State

@@ -5,7 +5,7 @@ import threading
 
 import pytest
 
-from moorings_core.patience import SHORTEST_WAIT, Deadline
+from moorings_core.base.patience import SHORTEST_WAIT, Deadline
 
 
 @pytest.hookimpl(wrapper=True)

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 from packaging.version import Version
 
-from moorings_core.release import VERSION
+from moorings_core.base.release import VERSION
 from tests.interface import comparison, snapshot
 from tests.interface.accepted import ACCEPTED
 from tests.interface.releases import RECORDS, RELEASES, released_names

@@ -52,7 +52,11 @@ APPENDED = [
 ]
 # The expected report, a text of pyproject.toml, and its replacement.
 REPLACED = [
-    ("moorings.store.parameters sqlite: removed", 'sqlite = "moorings_core.store.parameters', 'lite = "moorings_core.store.parameters'),
+    (
+        "moorings.store.parameters sqlite: removed",
+        'sqlite = "moorings_core.kubernetes.store.parameters',
+        'lite = "moorings_core.kubernetes.store.parameters',
+    ),
     ("moorings.cloud none: can't be imported", '"moorings_cloud.none"', '"moorings_cloud.absent"'),
     ("extra aws: removed", "\naws = [", "\namazon = ["),
 ]

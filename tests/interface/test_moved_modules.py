@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core.compatibility.moved_modules import FROM_IMPORTS, MOVED
+from moorings_core.base.compatibility.moved_modules import FROM_IMPORTS, MOVED
 from tests.interface.snapshot import ROOT
 
 DELETED = {
@@ -39,13 +39,13 @@ def test_an_old_name_can_be_imported_from_its_old_package():
 
 
 def test_the_modules_of_a_moved_package_are_loaded_once():
-    assert import_module("moorings_core.cli.cis_checks.check") is import_module("moorings_core.operations.cis.check")
+    assert import_module("moorings_core.cli.cis_checks.check") is import_module("moorings_core.health.cis.check")
     with pytest.raises(ModuleNotFoundError):
         import_module("moorings_core.cli.cis_checks.absent")
 
 
 def test_names_that_left_a_module_still_import():
-    assert pkgutil.resolve_name("moorings_core.cli.server:serve") is pkgutil.resolve_name("moorings_core.server.main:serve")
+    assert pkgutil.resolve_name("moorings_core.cli.server:serve") is pkgutil.resolve_name("moorings_core.processes.server.main:serve")
     assert callable(pkgutil.resolve_name("moorings_core.cli.backup:read_store"))
     assert not hasattr(import_module("moorings_core.cli.server"), "absent")
 

@@ -8,7 +8,7 @@ from contextlib import ExitStack
 import pytest
 
 from moorings_core.kernel.namespaces import identity
-from moorings_core.kubelet.endpoint_drain import quiet
+from moorings_core.kubernetes.kubelet.endpoint_drain import quiet
 from moorings_testing import until
 
 pytestmark = pytest.mark.netns

@@ -21,9 +21,9 @@ import httpx
 import pytest
 import uvloop
 
+from moorings_core.base.patience import Deadline
+from moorings_core.base.polling import poll
 from moorings_core.kernel import namespaces
-from moorings_core.patience import Deadline
-from moorings_core.polling import poll
 from moorings_labs.cluster import Cluster, run
 from moorings_labs.image import image_archive, python_image
 from moorings_labs.inside import block, threads, view

@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from moorings_core.kubelet.eviction import signals
+from moorings_core.kubernetes.kubelet.eviction import signals
 from moorings_labs.host import cgroups
 from moorings_labs.layout import Layout
 

@@ -12,7 +12,7 @@ import dns.exception
 import dns.message
 import dns.query
 
-from moorings_core import patience
+from moorings_core.base import patience
 
 PACKAGE = Path(__file__).parents[2] / "build/bind"
 """Where set-up unpacks Debian's package"""

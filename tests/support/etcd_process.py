@@ -10,7 +10,7 @@ import time
 import urllib.request
 from pathlib import Path
 
-from moorings_core import patience
+from moorings_core.base import patience
 
 HERE = Path(__file__).parents[2]
 STARTS_WITHIN = 90.0

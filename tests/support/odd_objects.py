@@ -9,10 +9,8 @@ from __future__ import annotations
 import copy
 import random
 
-from moorings_core.api.bootstrap import create_missing, objects
-from moorings_core.api.local_client import LocalClient
-from moorings_core.api.requests.context import SYSTEM
-from moorings_core.api.rest_storage import RestStorage
+from moorings_core.base.scheme.facts import facts
+from moorings_core.base.scheme.kinds import built_in
 from moorings_core.client.resources import (
     JOBS,
     PERSISTENT_VOLUME_CLAIMS,
@@ -22,11 +20,13 @@ from moorings_core.client.resources import (
     SERVICE_ACCOUNTS,
     VOLUME_ATTACHMENTS,
 )
+from moorings_core.kubernetes.api.bootstrap import create_missing, objects
+from moorings_core.kubernetes.api.local_client import LocalClient
+from moorings_core.kubernetes.api.requests.context import SYSTEM
+from moorings_core.kubernetes.api.rest_storage import RestStorage
+from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError
-from moorings_core.scheme.facts import facts
-from moorings_core.scheme.kinds import built_in
-from moorings_core.store.memory import MemoryStore
 from tests.differential.bodies import bodies
 
 DEFINITIONS = facts()["definitions"]

@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
 
-from moorings_core.pki.authority import Certificate
+from moorings_core.base.pki.authority import Certificate
 
 
 def aged(authority, certificate, *, left, age=timedelta(days=360)):

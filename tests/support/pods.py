@@ -1,6 +1,6 @@
 """Pods that run in labs, and their volumes. The builder behind them is the test kit's `pod`, which other tests call directly."""
 
-from moorings_core.component_helpers.probe_pods import LAB_IMAGE
+from moorings_core.base.component_helpers.probe_pods import LAB_IMAGE
 from moorings_testing import builders
 
 

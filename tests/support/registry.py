@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_labs import layout as layouts
 from moorings_labs.cluster import Cluster
 from moorings_labs.image import image_architecture

@@ -2,11 +2,11 @@
 
 import json
 
-from moorings_core.pki.encryption_keys import Keyring
+from moorings_core.base.pki.encryption_keys import Keyring
+from moorings_core.kubernetes.store import cluster_identity
+from moorings_core.kubernetes.store.encryption import EncryptedStore
+from moorings_core.kubernetes.store.sqlite import SqliteStore
 from moorings_core.ports.store import PutRecord
-from moorings_core.store import cluster_identity
-from moorings_core.store.encryption import EncryptedStore
-from moorings_core.store.sqlite import SqliteStore
 
 
 async def make_data(data, cluster, *records, **metadata):

@@ -3,7 +3,7 @@
 import orjson
 import pytest
 
-from moorings_core.api.cache.watch_cache import WatchCache
+from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
 
 
 @pytest.fixture(autouse=True)

@@ -7,13 +7,13 @@ import selectors
 import pytest
 
 from moorings_cloud.controller.stack_queue import StackQueue
-from moorings_core.backoff import Backoff
+from moorings_core.base.backoff import Backoff
+from moorings_core.base.supervise import supervise
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import PODS
-from moorings_core.controllers.framework.controller_loop import ControllerLoop
-from moorings_core.kubelet.pod_actions import RestartHistory, compute_pod_actions
-from moorings_core.supervise import supervise
+from moorings_core.kubernetes.controllers.framework.controller_loop import ControllerLoop
+from moorings_core.kubernetes.kubelet.pod_actions import RestartHistory, compute_pod_actions
 
 from .kubelet.builders import observed, pod, run
 

@@ -1,6 +1,6 @@
 import pytest
 
-from moorings_core.bounded_cache import LONG_KEY_TEXT, BoundedCache, memoize
+from moorings_core.base.bounded_cache import LONG_KEY_TEXT, BoundedCache, memoize
 
 
 def test_the_entry_written_longest_ago_is_evicted():

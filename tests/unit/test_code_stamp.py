@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from moorings_core.restarts import code_stamp
+from moorings_core.clusters.restarts import code_stamp
 
 
 @pytest.fixture

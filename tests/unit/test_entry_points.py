@@ -7,7 +7,7 @@ from importlib import metadata
 
 import pytest
 
-from moorings_core.entry_points import EntryPoint, entry_points, version
+from moorings_core.base.entry_points import EntryPoint, entry_points, version
 from tests.support.packages import importable, install
 
 ODD = "# comment\r\n[moorings.test]\r\n\r\n plain=odd\r\nnested = odd : Outer.inner [extra]\r\n[other]\r\nplain = odd\r\n"

@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_core.file_lock import exclusive, shared, try_exclusive
+from moorings_core.base.file_lock import exclusive, shared, try_exclusive
 
 
 def test_an_exclusive_lock_lasts_for_its_block_and_keeps_the_content(tmp_path):

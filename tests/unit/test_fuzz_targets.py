@@ -7,9 +7,9 @@ import struct
 import pytest
 
 from moorings_cloud.metal import heartbeat
-from moorings_core.scheme import protobuf_decoding
-from moorings_core.scheme.protobuf_encoding import encode
-from moorings_core.volume_copy.wire import LENGTHS, Channel
+from moorings_core.base.scheme import protobuf_decoding
+from moorings_core.base.scheme.protobuf_encoding import encode
+from moorings_core.volumes.copier.wire import LENGTHS, Channel
 from moorings_proxy.dns import upstream_answers, wire
 from tests.fuzz import TARGETS, copier
 

@@ -11,9 +11,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from moorings_core import controllers
 from moorings_core.client.resources import PODS
-from moorings_core.controllers.framework import Controller, Result, Watch
+from moorings_core.kubernetes import controllers
+from moorings_core.kubernetes.controllers.framework import Controller, Result, Watch
 from tests.bench.growth import controllers as controller_rows
 from tests.bench.growth import table
 from tests.bench.growth.cluster import Size
@@ -53,7 +53,7 @@ class Counting:
 @pytest.fixture(autouse=True)
 def endless_time_slices(monkeypatch):
     """Where a slice ends depends on the machine's load, and so would the steps that a change is charged with."""
-    monkeypatch.setattr("moorings_core.time_slice.time", SimpleNamespace(monotonic=lambda: 0.0))
+    monkeypatch.setattr("moorings_core.base.time_slice.time", SimpleNamespace(monotonic=lambda: 0.0))
 
 
 @pytest.fixture
@@ -71,8 +71,8 @@ def growing(rows, meter=WorkMeter, sizes=SIZES):
 
 
 def test_no_work_at_a_change_grows_with_the_cluster(monkeypatch):
-    monkeypatch.setattr("moorings_core.controllers.endpoints.MAX_ADDRESSES", 50)  # reached at both sizes
-    monkeypatch.setattr("moorings_core.controllers.endpointslice_plan.MAX_ENDPOINTS", 10)
+    monkeypatch.setattr("moorings_core.kubernetes.controllers.endpoints.MAX_ADDRESSES", 50)  # reached at both sizes
+    monkeypatch.setattr("moorings_core.kubernetes.controllers.endpointslice_plan.MAX_ENDPOINTS", 10)
     monkeypatch.setattr("moorings_gateway.controller.shards.MAX_NODES", 5)
     monkeypatch.setattr("moorings_proxy.service_entries.LARGE", 2)
     monkeypatch.setattr("moorings_proxy.endpoint_slots.PAGE", 16)

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core import extras
+from moorings_core.base import extras
 
 ROOT = Path(__file__).parents[2]
 INSTALLER = r"(?:\b(?:pip[3x]?|uv|uv tool|poetry|pdm|conda|\w*mamba) (?:install|add|download)|uvx|pipx run|uv tool run)"

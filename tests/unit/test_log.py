@@ -1,7 +1,7 @@
 """How often a line is logged."""
 
-from moorings_core import log
-from moorings_core.log import RepeatFilter
+from moorings_core.base import log
+from moorings_core.base.log import RepeatFilter
 
 
 def test_what_a_loop_meets_each_time_is_logged_when_it_is_new_and_once_a_minute(monkeypatch):

@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from moorings_core.controllers.framework.workqueue import WorkQueue
-from moorings_core.monitoring.metrics import HistogramFamily, register_source, render_all
+from moorings_core.base.monitoring.metrics import HistogramFamily, register_source, render_all
+from moorings_core.kubernetes.controllers.framework.workqueue import WorkQueue
 
 ROOT = Path(__file__).parents[2]
 

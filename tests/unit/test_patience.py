@@ -7,8 +7,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from moorings_core import patience
-from moorings_core.patience import Deadline
+from moorings_core.base import patience
+from moorings_core.base.patience import Deadline
 
 
 @pytest.fixture

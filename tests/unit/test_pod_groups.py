@@ -6,16 +6,16 @@ from copy import deepcopy
 
 import pytest
 
-from moorings_core.api.requests.context import Context, WriteOptions
+from moorings_core.base.scheme import protobuf_decoding, protobuf_encoding
+from moorings_core.base.scheme.kinds import built_in
+from moorings_core.base.scheme.openapi_v2 import OpenApiV2
 from moorings_core.client.resources import DEPLOYMENTS, POD_GROUPS, PODS
 from moorings_core.config.errors import ConfigError
 from moorings_core.config.validation import validate
-from moorings_core.controllers.podgroup_protection import PodGroupProtection
+from moorings_core.kubernetes.api.requests.context import Context, WriteOptions
+from moorings_core.kubernetes.controllers.podgroup_protection import PodGroupProtection
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Key
-from moorings_core.scheme import protobuf_decoding, protobuf_encoding
-from moorings_core.scheme.kinds import built_in
-from moorings_core.scheme.openapi_v2 import OpenApiV2
 from moorings_testing import in_memory_api, until
 from moorings_testing.api import ADMINISTRATOR
 

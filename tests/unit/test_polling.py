@@ -6,8 +6,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from moorings_core import polling
-from moorings_core.backoff import Backoff
+from moorings_core.base import polling
+from moorings_core.base.backoff import Backoff
 
 
 @pytest.fixture

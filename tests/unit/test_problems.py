@@ -5,13 +5,13 @@ from functools import partial
 
 import pytest
 
-from moorings_core import problems, supervise
+from moorings_core.base import problems, supervise
+from moorings_core.base.monitoring import problem_watch
 from moorings_core.client import problem_reports
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import EVENTS, NODES
 from moorings_core.health import cluster_findings
-from moorings_core.monitoring import problem_watch
-from moorings_core.standalone.status import Status
+from moorings_core.processes.standalone.status import Status
 from moorings_testing import node, until
 
 

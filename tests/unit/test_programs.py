@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core import programs
-from moorings_core.polling import poll
+from moorings_core.base import programs
+from moorings_core.base.polling import poll
 from moorings_testing.waiting import until
 
 

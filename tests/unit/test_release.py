@@ -14,9 +14,9 @@ from packaging.version import Version
 
 from moorings_cni.ipam import Ipam
 from moorings_cni.journal import Journal
-from moorings_core import release
-from moorings_core.operations.status.version_order import is_earlier
-from moorings_core.store.sqlite import SqliteStore
+from moorings_core.base import release
+from moorings_core.clusters.upgrades.version_order import is_earlier
+from moorings_core.kubernetes.store.sqlite import SqliteStore
 from moorings_labs import layout
 
 ROOT = Path(__file__).parents[2]

@@ -14,10 +14,10 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core.operations.cis import source_code
-from moorings_core.operations.cis.rows import ROWS
-from moorings_core.scheme.custom_resources.value_validation import validate
-from moorings_core.store import backup
+from moorings_core.base.scheme.custom_resources.value_validation import validate
+from moorings_core.health.cis import source_code
+from moorings_core.health.cis.rows import ROWS
+from moorings_core.kubernetes.store import backup
 
 TESTS = Path(__file__).parents[1]
 UNSAFE = {

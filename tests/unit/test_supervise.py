@@ -5,7 +5,7 @@ from contextlib import suppress
 
 import pytest
 
-from moorings_core.supervise import in_own_task, supervise, until
+from moorings_core.base.supervise import in_own_task, supervise, until
 
 
 async def test_work_gives_its_result_unless_the_event_comes_first():

@@ -3,7 +3,7 @@
 import asyncio
 import threading
 
-from moorings_core.threads import in_thread, run_to_completion
+from moorings_core.base.threads import in_thread, run_to_completion
 
 
 async def test_more_calls_than_asyncio_has_threads_run_at_once():

@@ -8,7 +8,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from moorings_core import file_lock
+from moorings_core.base import file_lock
 
 ROOT = Path(__file__).parents[2]
 COMMIT = "94d2a0b"

@@ -16,7 +16,7 @@ from moorings_cloud import controller
 from moorings_cloud.controller.backend import needs_routes
 from moorings_cloud.engine.errors import InvalidConfiguration
 from moorings_cloud.parameters import AWS
-from moorings_core import extras
+from moorings_core.base import extras
 from moorings_core.ports.backend import Component
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext

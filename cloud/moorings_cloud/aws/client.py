@@ -22,7 +22,7 @@ from botocore.parsers import ResponseParserError
 from moorings_cloud.engine.errors import AccessDenied, CloudError, InvalidConfiguration, OutcomeUnknown
 from moorings_cloud.engine.metadata_service import spare_foreign_metadata_services
 from moorings_cloud.engine.rate_limit import RateLimiter
-from moorings_core import call_log, extras
+from moorings_core.base import call_log, extras
 
 from .errors import first_line, translate
 

@@ -8,7 +8,7 @@ from typing import Any
 
 from moorings_cloud.engine.errors import CloudError, ResourceExists, ResourceNotFound
 from moorings_cloud.engine.model import Observed, Resource, Spec
-from moorings_core.log import get_logger
+from moorings_core.base.log import get_logger
 
 from .client import Api
 from .elb_attributes import Balancing

@@ -14,7 +14,7 @@ from typing import Literal, NamedTuple
 from moorings_cloud.engine.model import Reference, Resource
 from moorings_cloud.engine.names import name_of
 from moorings_cloud.engine.provider import ClusterView
-from moorings_core.component_helpers.source_ranges import requested_ranges
+from moorings_core.base.component_helpers.source_ranges import requested_ranges
 from moorings_core.ports.objects import Object
 
 from .annotations import AWS, Annotations

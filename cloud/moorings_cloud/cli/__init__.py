@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from moorings_core.base.entry_points import entry_points
+from moorings_core.base.terminal.plan_review import announce
 from moorings_core.cli.cluster_options import CONTEXT, LAB_ARGUMENT, LAB_OPTION, USER_KUBECONFIG, ChosenCluster, Default, take_cluster
 from moorings_core.cli.cluster_options import choosing_cluster as choosing_cluster
 from moorings_core.cli.options import DRY_RUN, EXISTING_FILE, LOG_LEVEL, STATUS_ADDRESS, TABLE_OUTPUT, Group
-from moorings_core.entry_points import entry_points
-from moorings_core.terminal.plan_review import announce
 
 if TYPE_CHECKING:
     from moorings_cloud.engine.permissions import Role
@@ -202,8 +202,8 @@ def run(kubeconfig: Path | None, config: Path, leader_elect: bool, log_level: st
     """
     import asyncio
 
-    from moorings_core.log import setup_logging
-    from moorings_core.supervise import until_stopped
+    from moorings_core.base.log import setup_logging
+    from moorings_core.base.supervise import until_stopped
 
     from .standalone import serve
 
@@ -225,9 +225,9 @@ def speaker(kubeconfig: Path | None, node_name: str, directory: Path, status_add
     """
     import asyncio
 
-    from moorings_core.log import setup_logging
-    from moorings_core.standalone.node import Host, serve_node
-    from moorings_core.supervise import until_stopped
+    from moorings_core.base.log import setup_logging
+    from moorings_core.base.supervise import until_stopped
+    from moorings_core.processes.standalone.node import Host, serve_node
 
     from .speaker import CloudPort
 

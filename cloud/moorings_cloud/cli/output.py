@@ -10,11 +10,11 @@ import click
 
 from moorings_cloud.engine.model import Observed
 from moorings_cloud.engine.plan import Step
+from moorings_core.base.terminal.output import table
+from moorings_core.base.terminal.plan_output import plan_json
+from moorings_core.base.terminal.plan_review import Preview
+from moorings_core.base.terminal.plans import Method, Plan, PlanStep
 from moorings_core.ports.losses import Loss, LossKind, ObjectName
-from moorings_core.terminal.output import table
-from moorings_core.terminal.plan_output import plan_json
-from moorings_core.terminal.plan_review import Preview
-from moorings_core.terminal.plans import Method, Plan, PlanStep
 
 from .survey import Survey
 from .verbs import Leftovers, Report

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 
 from moorings_cloud.engine.inventory import GRACE
-from moorings_core.polling import Attempts
+from moorings_core.base.polling import Attempts
 
 POLL_SECONDS = 1.0
 STILL_LISTED = "the cloud accepted its deletion but still lists it: run the command again"

@@ -7,11 +7,11 @@ from pathlib import Path
 import click
 import yaml
 
+from moorings_core.base.text_files import read_text
 from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import files_of
 from moorings_core.client.resources import NAMESPACES
 from moorings_core.ports.errors import MooringsError, reason_of
-from moorings_core.text_files import read_text
 
 TIMEOUT = 5
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import asyncio
 
-from moorings_core.bird.daemon import BALANCERS, Bird
 from moorings_core.config.backends import create
+from moorings_core.network.bird.daemon import BALANCERS, Bird
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext
-from moorings_core.standalone.node import NodePort, apply_removals
+from moorings_core.processes.standalone.node import NodePort, apply_removals
 
 
 class CloudPort(NodePort):

@@ -7,6 +7,7 @@ import os
 import socket
 from pathlib import Path
 
+from moorings_core.base.supervise import supervise
 from moorings_core.client import kubeconfig as kubeconfigs
 from moorings_core.client.http import HttpClient
 from moorings_core.client.leader_election import LeaderElector
@@ -15,8 +16,7 @@ from moorings_core.config.backends import create
 from moorings_core.ports.client import ClientOptions
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.server import ServerContext
-from moorings_core.standalone.status import Status
-from moorings_core.supervise import supervise
+from moorings_core.processes.standalone.status import Status
 
 LEASE = "cloud-controller-manager"
 

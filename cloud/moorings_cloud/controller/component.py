@@ -13,11 +13,11 @@ from moorings_cloud.engine.intents import NAME, ConfigMapIntents
 from moorings_cloud.engine.model import ResourceKey
 from moorings_cloud.engine.provider import Provider
 from moorings_cloud.engine.stacks import Stacks
-from moorings_core.backoff import Backoff
+from moorings_core.base.backoff import Backoff
+from moorings_core.base.log import get_logger
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NAMESPACES, NODES, SERVICES
-from moorings_core.log import get_logger
 from moorings_core.ports.client import Client, Patch
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
 from moorings_core.ports.sites import MAIN_SITE_NODES

@@ -9,7 +9,7 @@ from itertools import islice
 from typing import NamedTuple
 
 from moorings_cloud.engine.provider import FindsAddresses, FindsMachines
-from moorings_core.component_helpers.node_conditions import is_ready
+from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.ports.cloud import UNINITIALIZED
 from moorings_core.ports.objects import Object
 

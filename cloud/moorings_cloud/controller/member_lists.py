@@ -9,7 +9,7 @@ from moorings_cloud.engine.errors import CloudError
 from moorings_cloud.engine.members import MemberIndex
 from moorings_cloud.engine.model import Resource
 from moorings_cloud.engine.stacks import Stacks
-from moorings_core.log import get_logger
+from moorings_core.base.log import get_logger
 from moorings_core.ports.objects import Object
 
 log = get_logger(__name__)

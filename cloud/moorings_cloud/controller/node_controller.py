@@ -10,10 +10,10 @@ from functools import partial
 
 from moorings_cloud.engine.errors import CloudError
 from moorings_cloud.engine.provider import ListsSomeMachines
+from moorings_core.base.component_helpers.node_conditions import is_ready
+from moorings_core.base.log import RepeatFilter, get_logger
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import NODES
-from moorings_core.component_helpers.node_conditions import is_ready
-from moorings_core.log import RepeatFilter, get_logger
 from moorings_core.ports.client import Delete, Patch
 from moorings_core.ports.cloud import UNINITIALIZED
 from moorings_core.ports.errors import ApiError, Conflict, NotFound

@@ -13,7 +13,7 @@ from ipaddress import ip_address
 from typing import Literal
 
 from moorings_cloud.engine.provider import Instance
-from moorings_core.component_helpers.node_conditions import is_ready
+from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.ports.cloud import PROVIDED_IP, UNINITIALIZED
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.machines import SPOT_LABEL

@@ -17,9 +17,9 @@ from typing import Any
 from moorings_cloud.engine.errors import CloudError
 from moorings_cloud.engine.model import Resource, ResourceKey
 from moorings_cloud.engine.provider import ChecksPodNetwork, ClusterView, RoutesByNode
+from moorings_core.base.log import get_logger
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import NODES
-from moorings_core.log import get_logger
 from moorings_core.ports.client import Patch
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Object, condition_of

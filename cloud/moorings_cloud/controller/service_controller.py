@@ -14,11 +14,11 @@ from functools import partial
 from typing import Any
 
 from moorings_cloud.engine.errors import CloudError
-from moorings_core.bounded_cache import BoundedCache
+from moorings_core.base.bounded_cache import BoundedCache
+from moorings_core.base.log import get_logger
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import SERVICES
-from moorings_core.log import get_logger
 from moorings_core.ports.objects import Object
 
 from .balanced_nodes import BalancedNodes

@@ -13,10 +13,10 @@ from moorings_cloud.engine.errors import AccessDenied, CloudError, ForeignResour
 from moorings_cloud.engine.model import Observed, Resource
 from moorings_cloud.engine.provider import ClosesLoadBalancers, ClusterView
 from moorings_cloud.engine.stacks import StackError
+from moorings_core.base.log import get_logger
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import SERVICES
-from moorings_core.log import get_logger
 from moorings_core.ports.cloud import ready_condition
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Object

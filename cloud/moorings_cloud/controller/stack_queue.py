@@ -12,8 +12,8 @@ from functools import partial
 
 from moorings_cloud.engine.errors import CloudError, OutcomeUnknown, ResourceInUse, Throttled
 from moorings_cloud.engine.stacks import StackError
-from moorings_core.backoff import Backoff
-from moorings_core.log import get_logger
+from moorings_core.base.backoff import Backoff
+from moorings_core.base.log import get_logger
 from moorings_core.ports.errors import ApiError
 
 log = get_logger(__name__)

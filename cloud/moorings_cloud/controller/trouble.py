@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal, get_args
 
-from moorings_core import problems
+from moorings_core.base import problems
 
 Topic = Literal["resources", "machines"]
 

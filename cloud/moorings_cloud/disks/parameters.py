@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from types import MappingProxyType
 
+from moorings_core.base.suggestions import nearest
+from moorings_core.base.values import quantity
 from moorings_core.ports.disks import DiskRefused
-from moorings_core.suggestions import nearest
-from moorings_core.values import quantity
 
 SIDECARS = "csi.storage.k8s.io/"
 """Parameters with this prefix are for the CSI sidecars and the driver"""

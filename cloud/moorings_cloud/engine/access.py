@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from ipaddress import collapse_addresses, ip_network
 
-from moorings_core.component_helpers.source_ranges import source_networks
+from moorings_core.base.component_helpers.source_ranges import source_networks
 from moorings_core.ports.objects import Object
 
 from .errors import InvalidConfiguration

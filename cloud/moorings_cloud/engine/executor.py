@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TypeVar
 
-from moorings_core.log import get_logger
+from moorings_core.base.log import get_logger
 
 from .errors import CloudError, ForeignResource, OutcomeUnknown, ResourceExists, ResourceNotFound
 from .intents import Intent, IntentLog

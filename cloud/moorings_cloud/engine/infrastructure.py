@@ -12,8 +12,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 
-from moorings_core.backoff import Backoff
-from moorings_core.polling import Attempts
+from moorings_core.base.backoff import Backoff
+from moorings_core.base.polling import Attempts
 
 from .errors import CloudError, OutcomeUnknown, ResourceInUse, ResourceNotFound, Throttled
 from .intents import Intent, NoIntents

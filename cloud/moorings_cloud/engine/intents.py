@@ -11,8 +11,8 @@ import json
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple, Protocol
 
+from moorings_core.base.log import get_logger
 from moorings_core.client.resources import CONFIG_MAPS
-from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, NotFound
 from moorings_core.ports.objects import Object

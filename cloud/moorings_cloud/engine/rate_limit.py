@@ -14,7 +14,7 @@ from collections.abc import Callable
 from itertools import count
 from typing import TypeVar
 
-from moorings_core.backoff import Backoff
+from moorings_core.base.backoff import Backoff
 
 from .errors import CloudError, OutcomeUnknown, Throttled
 

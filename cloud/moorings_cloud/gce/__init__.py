@@ -15,7 +15,7 @@ from moorings_cloud import controller
 from moorings_cloud.controller.backend import needs_routes
 from moorings_cloud.engine.provider import Provider
 from moorings_cloud.parameters import GCE
-from moorings_core import extras
+from moorings_core.base import extras
 from moorings_core.ports.backend import Component
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.node import NodeContext

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 
 from moorings_cloud.engine.errors import ResourceNotFound
 from moorings_cloud.engine.model import Observed, Resource
-from moorings_core.log import get_logger
+from moorings_core.base.log import get_logger
 
 from .api import Api, Request
 from .api_errors import Outdated

@@ -11,8 +11,8 @@ from dataclasses import dataclass
 
 from moorings_cloud.engine.access import refuse_foreign_internal
 from moorings_cloud.engine.errors import InvalidConfiguration
+from moorings_core.base.values.durations import seconds_of
 from moorings_core.ports.objects import Object, annotations_of
-from moorings_core.values.durations import seconds_of
 
 GKE, GOOGLE = "networking.gke.io/", "cloud.google.com/"
 TYPES = (f"{GKE}load-balancer-type", f"{GOOGLE}load-balancer-type")

@@ -19,7 +19,7 @@ from typing import Any
 from moorings_cloud.engine.errors import OutcomeUnknown, ResourceNotFound
 from moorings_cloud.engine.metadata_service import spare_foreign_metadata_services
 from moorings_cloud.engine.rate_limit import RateLimiter
-from moorings_core import call_log
+from moorings_core.base import call_log
 
 from .api_errors import operation_error, translate
 from .logged_calls import operation_of, response_of

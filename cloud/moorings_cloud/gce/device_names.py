@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core.base import programs
 
 DEVICES = Path("/dev")
 UDEV = Path("/lib/udev")

@@ -13,7 +13,7 @@ from moorings_cloud.engine.errors import (
     ResourceNotFound,
 )
 from moorings_cloud.engine.model import Observed, Spec
-from moorings_core.log import get_logger
+from moorings_core.base.log import get_logger
 
 from .api import Api, Request
 from .frontend_parts import frontend, new_reservation, new_rule, part_of

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from urllib.parse import urlsplit
 
-from moorings_core.call_log import NO_RESPONSE, OK, Response
+from moorings_core.base.call_log import NO_RESPONSE, OK, Response
 
 from .api_errors import reason_of
 from .paths import Json

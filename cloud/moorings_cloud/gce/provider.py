@@ -10,7 +10,7 @@ from moorings_cloud.engine.errors import AccessDenied, CloudError, InvalidConfig
 from moorings_cloud.engine.intents import Intent
 from moorings_cloud.engine.model import Observed, Resource, ResourceKey
 from moorings_cloud.engine.provider import ClusterView, Instance, Quota, ResourceType
-from moorings_core.log import get_logger
+from moorings_core.base.log import get_logger
 from moorings_core.ports.objects import Object
 
 from .alias_ranges import AliasRanges

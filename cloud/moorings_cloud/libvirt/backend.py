@@ -13,11 +13,11 @@ from moorings_cloud.controller.component import CloudController
 from moorings_cloud.controller.node_controller import NodeController
 from moorings_cloud.metal.pools import parse_pools
 from moorings_cloud.parameters import LIBVIRT, METAL
+from moorings_core.base.supervise import run_all
 from moorings_core.ports.backend import Component
 from moorings_core.ports.cloud import Machines
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.server import ServerContext
-from moorings_core.supervise import run_all
 
 from .connection import Hypervisors, MissingBinding, hypervisors
 from .fencing import Fencing

@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
 from moorings_cloud.engine.errors import AccessDenied, CloudError, InvalidConfiguration, ResourceExists, ResourceInUse, ResourceNotFound
-from moorings_core import extras
+from moorings_core.base import extras
 
 T = TypeVar("T")
 LOCAL = "qemu:///system"

@@ -6,7 +6,7 @@ import time
 from xml.sax.saxutils import quoteattr
 
 from moorings_cloud.disks.waiting import KeyedLocks
-from moorings_core.polling import Attempts
+from moorings_core.base.polling import Attempts
 from moorings_core.ports.disks import DiskError, DiskExists, DiskInUse, DiskNotFound, DiskQuota
 
 from .disk_client import DiskClient, FoundVolume, MachineId, MachineState

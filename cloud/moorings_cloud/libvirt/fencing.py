@@ -14,10 +14,10 @@ from moorings_cloud.controller.context import Cloud
 from moorings_cloud.controller.node_plan import SHUTDOWN, has_taint, shutdown_patch
 from moorings_cloud.controller.nodes import is_of
 from moorings_cloud.engine.errors import CloudError
+from moorings_core.base.component_helpers.node_conditions import is_ready
+from moorings_core.base.log import get_logger
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import NODES
-from moorings_core.component_helpers.node_conditions import is_ready
-from moorings_core.log import get_logger
 from moorings_core.ports.errors import ApiError, Conflict, NotFound
 from moorings_core.ports.objects import Object
 

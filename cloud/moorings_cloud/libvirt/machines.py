@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from moorings_cloud.engine.errors import ForeignResource, InvalidConfiguration, ResourceInUse, ResourceNotFound
+from moorings_core.base.values.quantity import to_int
 from moorings_core.ports.cloud import MachineRequest
-from moorings_core.values.quantity import to_int
 
 from .connection import Hypervisor, Hypervisors, unless_deleted
 from .disk_copies import volume_xml

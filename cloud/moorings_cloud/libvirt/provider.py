@@ -15,7 +15,7 @@ from moorings_cloud.engine.intents import Intent
 from moorings_cloud.engine.model import Observed, Resource
 from moorings_cloud.engine.provider import ClusterView, Instance, Quota, ResourceType
 from moorings_cloud.metal.pools import Pool
-from moorings_core.log import RepeatFilter, get_logger
+from moorings_core.base.log import RepeatFilter, get_logger
 from moorings_core.ports.objects import Object
 
 from .connection import Hypervisors, Unreachable, unless_deleted

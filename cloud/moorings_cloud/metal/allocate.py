@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from moorings_core.addresses import parse_address
+from moorings_core.base.addresses import parse_address
 from moorings_core.ports.cloud import LoadBalancer, Operation
 from moorings_core.ports.objects import Object, key_of
 

@@ -6,10 +6,10 @@ import asyncio
 import socket
 from collections.abc import Callable, Collection, Mapping, Sequence
 
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.kernel.rtnetlink import Link
-from moorings_core.log import get_logger
 
 from .arp import ETH_P_ARP
 from .arp_responder import ArpResponder

@@ -1,7 +1,7 @@
 """Announces load balancer addresses to routers by BGP: each as a route of its own, from every node that may serve it.
 
 Routers spread connections over the nodes (ECMP). bird goes on while the agent is away, and so do the routes; a node that is to leave
-withdraws them first. Sessions with routers that the pod network speaks to as well are shared with it (`moorings_core.bird`).
+withdraws them first. Sessions with routers that the pod network speaks to as well are shared with it (`moorings_core.network.bird`).
 
 cloud: {backend: metal, parameters: {pools: [...], bgp: {asn: 64512, communities: ["64512:100"], peers: [{address: 192.0.2.1, asn:
 64513, bfd: true}]}}}
@@ -18,13 +18,13 @@ from ipaddress import ip_address
 from pathlib import Path
 from typing import Any
 
-from moorings_core import problems
-from moorings_core.bird import daemon
-from moorings_core.bird.daemon import BALANCERS, Bird
-from moorings_core.bird.sessions import BgpConfig, Part, check_fields, parse_config, sessions
+from moorings_core.base import problems
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.namespaces import call_in
-from moorings_core.log import get_logger
+from moorings_core.network.bird import daemon
+from moorings_core.network.bird.daemon import BALANCERS, Bird
+from moorings_core.network.bird.sessions import BgpConfig, Part, check_fields, parse_config, sessions
 from moorings_core.ports.network import NetworkError
 
 log = get_logger(__name__)

@@ -12,9 +12,9 @@ import time
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import closing
 
+from moorings_core.base.log import get_logger
 from moorings_core.kernel.conntrack import Conntrack, Flow
 from moorings_core.kernel.nftables import BatchError, NftablesError
-from moorings_core.log import get_logger
 
 from . import reopening_guard
 

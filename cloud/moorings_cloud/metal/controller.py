@@ -5,11 +5,11 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
-from moorings_core import problems
+from moorings_core.base import problems
+from moorings_core.base.log import get_logger
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NAMESPACES, NODES, SERVICES
-from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.cloud import LoadBalancer, Operation
 from moorings_core.ports.cluster import ClusterConfig

@@ -10,10 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from moorings_core.client.informer import Informer
-from moorings_core.client.keyed_worker import KeyedWorker
-from moorings_core.client.resources import LEASES, NAMESPACES
-from moorings_core.component_helpers.egress_addresses import (
+from moorings_core.base.component_helpers.egress_addresses import (
     holder_of,
     lease_metadata,
     lease_owner,
@@ -22,6 +19,9 @@ from moorings_core.component_helpers.egress_addresses import (
     requested,
     trimmed,
 )
+from moorings_core.client.informer import Informer
+from moorings_core.client.keyed_worker import KeyedWorker
+from moorings_core.client.resources import LEASES, NAMESPACES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, Conflict
 from moorings_core.ports.network import EGRESS_HELD

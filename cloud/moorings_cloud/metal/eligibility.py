@@ -12,8 +12,8 @@ from collections.abc import Iterable, Iterator
 from typing import TypeVar
 
 from moorings_cloud.excluded_nodes import is_excluded
-from moorings_core.addresses import parse_address
-from moorings_core.component_helpers import conditions
+from moorings_core.base.addresses import parse_address
+from moorings_core.base.component_helpers import conditions
 from moorings_core.ports.network import EGRESS_HELD
 from moorings_core.ports.objects import Key, Object, key_of
 

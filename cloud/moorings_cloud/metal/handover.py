@@ -9,9 +9,9 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import nftables
 from moorings_core.kernel.nftables import BatchError, Connection, NftablesError
-from moorings_core.log import get_logger
 
 from . import handover_table
 from .announcer import LinkAnnouncer

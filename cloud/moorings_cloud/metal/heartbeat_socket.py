@@ -11,9 +11,9 @@ import socket
 import struct
 from collections.abc import Callable, Iterable
 
+from moorings_core.base.log import RepeatFilter, get_logger
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.kernel.rtnetlink import Link
-from moorings_core.log import RepeatFilter, get_logger
 
 from .heartbeat import PORT
 

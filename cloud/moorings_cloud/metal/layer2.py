@@ -8,8 +8,8 @@ import secrets
 import time
 from collections.abc import Callable, Collection, Sequence
 
+from moorings_core.base.log import get_logger
 from moorings_core.kernel.rtnetlink import Link
-from moorings_core.log import get_logger
 
 from .announcements import EVERY, Announcements
 from .announcer import LinkAnnouncer, find_link

@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Collection, Iterable
 
+from moorings_core.base.log import get_logger
 from moorings_core.client.resources import LEASES, SERVICES
-from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Conflict, NotFound
 from moorings_core.ports.objects import Object

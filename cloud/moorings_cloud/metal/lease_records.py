@@ -16,10 +16,10 @@ import datetime
 from collections.abc import Callable
 from contextlib import suppress
 
+from moorings_core.base.log import get_logger
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import LEASES
-from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, Conflict, NotFound
 from moorings_core.ports.objects import Key, Object

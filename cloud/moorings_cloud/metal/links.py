@@ -12,11 +12,11 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Interface, IPv6Interface
 
-from moorings_core import problems
+from moorings_core.base import problems
+from moorings_core.base.log import RepeatFilter, get_logger
+from moorings_core.base.supervise import in_own_task
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Link
-from moorings_core.log import RepeatFilter, get_logger
-from moorings_core.supervise import in_own_task
 
 from .layer2 import Layer2
 from .pools import parsed

@@ -7,9 +7,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from ipaddress import ip_network
 
+from moorings_core.base.scheme.selectors import LabelSelector, from_label_selector
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object
-from moorings_core.scheme.selectors import LabelSelector, from_label_selector
 
 from .egress import parse_settings
 from .pools import Pool, PoolError, Range, ServiceAllocation, parse_ranges

@@ -6,8 +6,8 @@ import asyncio
 import datetime
 from collections.abc import Callable, Iterable, Mapping
 
+from moorings_core.base.log import get_logger
 from moorings_core.client.informer import Informer
-from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Conflict, NotFound
 

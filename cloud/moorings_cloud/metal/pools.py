@@ -11,9 +11,9 @@ from dataclasses import dataclass, replace
 from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
 from typing import Any
 
-from moorings_core.addresses import parse_address
+from moorings_core.base.addresses import parse_address
+from moorings_core.base.scheme.selectors import LabelSelector
 from moorings_core.ports.errors import MooringsError
-from moorings_core.scheme.selectors import LabelSelector
 
 Address = IPv4Address | IPv6Address
 FIELDS = ("name", "addresses", "autoAssign", "avoidBuggyIPs")

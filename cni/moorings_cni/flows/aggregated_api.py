@@ -17,7 +17,10 @@ from functools import partial
 from pathlib import Path
 from urllib.parse import urlencode
 
-from moorings_core.backoff import Backoff
+from moorings_core.base.backoff import Backoff
+from moorings_core.base.http.message import Request, Response
+from moorings_core.base.http.server import HttpServer
+from moorings_core.base.log import get_logger
 from moorings_core.client.flows import sources
 from moorings_core.client.flows.relay import FlowRelay
 from moorings_core.client.flows.selection import Selection
@@ -25,9 +28,6 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CONFIG_MAPS, NODES
 from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.client.transport import Connection, Endpoint
-from moorings_core.http.message import Request, Response
-from moorings_core.http.server import HttpServer
-from moorings_core.log import get_logger
 from moorings_core.ports import flows
 from moorings_core.ports.errors import ApiError, NotFound, ServiceUnavailable, Unauthorized
 from moorings_core.ports.node import NodeContext

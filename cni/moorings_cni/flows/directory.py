@@ -9,7 +9,7 @@ from typing import NamedTuple
 from moorings_cni.network_policy.cluster_model import Node, node_of
 from moorings_cni.network_policy.gateway_pods import gateway_of
 from moorings_cni.network_policy.model import Pod, pod_of
-from moorings_core.addresses import parse_address
+from moorings_core.base.addresses import parse_address
 from moorings_core.client.informer import Informer
 from moorings_core.client.paging import PAGE
 from moorings_core.client.resources import NAMESPACES, NODES, PODS, SERVICES

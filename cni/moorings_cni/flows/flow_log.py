@@ -9,13 +9,13 @@ from contextlib import suppress
 
 from moorings_cni.ipam import Ipam
 from moorings_cni.network_policy.nftables_enforcer import PolicyEnforcer
+from moorings_core.base.log import get_logger
+from moorings_core.base.supervise import in_own_task
 from moorings_core.client.flows import sources
 from moorings_core.client.flows.reader import encode, timestamp
 from moorings_core.client.flows.selection import Selection
-from moorings_core.log import get_logger
 from moorings_core.ports.flows import HEARTBEAT_SECONDS, Flow, LeftOut
 from moorings_core.ports.node import NodeContext
-from moorings_core.supervise import in_own_task
 
 from .peer_names import seen_from_namespace
 

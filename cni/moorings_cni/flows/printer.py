@@ -11,7 +11,8 @@ from datetime import datetime
 
 import orjson
 
-from moorings_core.backoff import Backoff
+from moorings_core.base.backoff import Backoff
+from moorings_core.base.terminal.output import folded, line_width, printable
 from moorings_core.client.flows import reader
 from moorings_core.client.flows.selection import Selection
 from moorings_core.client.http import HttpClient
@@ -19,7 +20,6 @@ from moorings_core.ports import flows
 from moorings_core.ports.errors import Forbidden, MooringsError, NotFound, ServerTimeout, ServiceUnavailable
 from moorings_core.ports.flows import Flow, Record
 from moorings_core.ports.objects import Resource
-from moorings_core.terminal.output import folded, line_width, printable
 
 from . import peer_names
 

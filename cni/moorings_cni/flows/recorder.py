@@ -13,15 +13,15 @@ from moorings_cni.network_policy.local_pods import pod_key
 from moorings_cni.network_policy.model import EGRESS, INGRESS, PROTOCOLS
 from moorings_cni.network_policy.nftables_enforcer import PolicyEnforcer
 from moorings_cni.network_policy.trace_verdict import Endpoint
-from moorings_core.bounded_cache import BoundedCache
+from moorings_core.base.bounded_cache import BoundedCache
+from moorings_core.base.dns_answers import DnsAnswer
+from moorings_core.base.time_slice import TimeSlice
 from moorings_core.client.flows.dns_observers import observers
 from moorings_core.client.flows.reader import timestamp
-from moorings_core.dns_answers import DnsAnswer
 from moorings_core.kernel.nflog import LoggedPacket
 from moorings_core.ports.flows import Flow, LeftOut, Peer, Verdict
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Key
-from moorings_core.time_slice import TimeSlice
 
 from .directory import Directory
 from .judge import Decision, Judge, Question

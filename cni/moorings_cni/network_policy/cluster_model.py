@@ -9,11 +9,11 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from ipaddress import ip_network
 
-from moorings_core.addresses import parse_address, parse_network
+from moorings_core.base.addresses import parse_address, parse_network
+from moorings_core.base.scheme.selectors import LabelSelector
 from moorings_core.client.resources import CLUSTER_NETWORK_POLICIES
-from moorings_core.pod_network import peers
+from moorings_core.network import peers
 from moorings_core.ports.objects import Object
-from moorings_core.scheme.selectors import LabelSelector
 
 from .model import INGRESS, LAST_PORT, PROTOCOLS, UNREADABLE, IpBlock, Port, Selector, label_selector_of, require_known
 

@@ -6,9 +6,9 @@ import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
-from moorings_core import problems
+from moorings_core.base import problems
+from moorings_core.base.log import get_logger
 from moorings_core.client.informer import Handler, Informer
-from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Forbidden, NotFound
 from moorings_core.ports.objects import Key, Object, Resource

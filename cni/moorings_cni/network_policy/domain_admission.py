@@ -7,9 +7,9 @@ import time
 from collections.abc import Awaitable, Callable, Iterable
 from pathlib import Path
 
-from moorings_core import dns_answers
-from moorings_core.dns_answers import DnsAnswer
-from moorings_core.log import get_logger
+from moorings_core.base import dns_answers
+from moorings_core.base.dns_answers import DnsAnswer
+from moorings_core.base.log import get_logger
 from moorings_core.ports.network import Attachment
 
 from .cluster_compiler import ClusterCompiler

@@ -15,8 +15,8 @@ from ipaddress import ip_address
 from pathlib import Path
 from typing import NamedTuple
 
+from moorings_core.base.log import get_logger
 from moorings_core.kernel.conntrack import Conntrack
-from moorings_core.log import get_logger
 
 from .cluster_compiler import Names, Pair
 

@@ -16,8 +16,8 @@ from collections.abc import Set as AbstractSet
 from ipaddress import ip_address
 from pathlib import Path
 
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import nftables
-from moorings_core.log import get_logger
 
 from . import static_rules
 from .static_rules import CLUSTER_LINKS, FAMILIES, HOOKS, JUDGED

@@ -17,8 +17,8 @@ import re
 from collections.abc import Collection
 from dataclasses import replace
 
-from moorings_core.pod_network import peers
-from moorings_core.pod_network.gateway_identity import source_addresses
+from moorings_core.network import peers
+from moorings_core.network.gateway_identity import source_addresses
 from moorings_core.ports.gateway import NAMESPACE, POD_LABELS, SERVED_PORTS
 from moorings_core.ports.objects import Key, Object, annotation_of, key_of
 

@@ -7,10 +7,10 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from collections.abc import Set as AbstractSet
 
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import nftables
 from moorings_core.kernel.nftables import Batch, BatchError, Connection
 from moorings_core.kernel.nftables.element_diff import Changes, difference
-from moorings_core.log import get_logger
 from moorings_core.ports.network import NetworkError
 
 from . import flush_guard, static_rules

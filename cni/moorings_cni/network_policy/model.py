@@ -10,10 +10,10 @@ from dataclasses import dataclass, field, replace
 from ipaddress import IPv4Network, IPv6Network, ip_address
 from typing import NamedTuple
 
-from moorings_core.addresses import parse_address, parse_network
-from moorings_core.log import get_logger
+from moorings_core.base.addresses import parse_address, parse_network
+from moorings_core.base.log import get_logger
+from moorings_core.base.scheme.selectors import LabelSelector, from_label_selector
 from moorings_core.ports.objects import Key, Object, key_of
-from moorings_core.scheme.selectors import LabelSelector, from_label_selector
 
 log = get_logger(__name__)
 INGRESS, EGRESS = "Ingress", "Egress"

@@ -13,22 +13,22 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
-from moorings_core import problems
+from moorings_core.base import problems
+from moorings_core.base.log import get_logger
+from moorings_core.base.monitoring import metrics
+from moorings_core.base.threads import run_to_completion
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NAMESPACES, NETWORK_POLICIES, NODES, PODS
 from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.kernel.nftables import BatchError, Monitor
-from moorings_core.log import get_logger
-from moorings_core.monitoring import metrics
-from moorings_core.pod_network import gateway_ports
-from moorings_core.pod_network.gateway_identity import recognizes_gateways
-from moorings_core.pod_network.peers import facts
+from moorings_core.network import gateway_ports
+from moorings_core.network.gateway_identity import recognizes_gateways
+from moorings_core.network.peers import facts
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, NotFound, reason_of
 from moorings_core.ports.network import Attachment, NetworkError
 from moorings_core.ports.objects import Key, Object, key_of, labels_of
 from moorings_core.ports.simulation import REAL_NODES
-from moorings_core.threads import run_to_completion
 
 from .audit import is_audited
 from .cluster_model import cluster_policy_of, node_of

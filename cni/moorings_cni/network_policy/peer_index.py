@@ -10,7 +10,7 @@ from collections.abc import Collection, Hashable, Iterable, Iterator
 from itertools import chain
 from typing import Generic, TypeVar
 
-from moorings_core.scheme.selectors import LabelSelector, Requirement
+from moorings_core.base.scheme.selectors import LabelSelector, Requirement
 
 from . import static_rules
 from .ip_blocks import IpBlockIndex

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import chain
 
+from moorings_core.base.scheme.selectors import LabelSelector, Requirement
 from moorings_core.ports.objects import Key
-from moorings_core.scheme.selectors import LabelSelector, Requirement
 
 from .model import Pod, Selector
 from .peer_index import LabelIndex

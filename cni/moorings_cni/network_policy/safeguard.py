@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from pathlib import Path
 
-from moorings_core.threads import run_to_completion
+from moorings_core.base.threads import run_to_completion
 
 from .kernel_table import Table
 

@@ -11,16 +11,16 @@ from ipaddress import ip_address, ip_network
 from pathlib import Path
 
 from moorings_cni import routes
-from moorings_core.addresses import family_of
+from moorings_core.base.addresses import family_of
 from moorings_core.client.http import HttpClient
 from moorings_core.client.paging import all_of
 from moorings_core.client.resources import NAMESPACES, NETWORK_POLICIES, NODES
 from moorings_core.client.tracing import explanation, queries
 from moorings_core.client.tracing.inventory import Inventory, Party
 from moorings_core.client.tracing.tracers import PolicyTracer, Side
-from moorings_core.pod_network import peers
-from moorings_core.pod_network.announcements import view_of
-from moorings_core.pod_network.gateway_identity import recognizes_gateways, source_addresses
+from moorings_core.network import peers
+from moorings_core.network.announcements import view_of
+from moorings_core.network.gateway_identity import recognizes_gateways, source_addresses
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.network import Peer

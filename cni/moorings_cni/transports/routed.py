@@ -17,12 +17,12 @@ from moorings_cni.backend import Backend
 from moorings_cni.routes import State
 from moorings_cni.transports.unreachable import Problems
 from moorings_cni.uplink import Uplink
-from moorings_core.addresses import Network
-from moorings_core.bird.daemon import PODS, Bird
+from moorings_core.base.addresses import Network
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Route
 from moorings_core.kernel.rtnetlink.objects import BIRD, UNICAST
-from moorings_core.log import get_logger
+from moorings_core.network.bird.daemon import PODS, Bird
 from moorings_core.ports.network import Peer, PeerChange
 from moorings_core.ports.node import NodeContext
 

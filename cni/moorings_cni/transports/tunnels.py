@@ -6,7 +6,7 @@ from collections.abc import Collection, Sequence
 from ipaddress import ip_interface, ip_network
 
 from moorings_cni import routes
-from moorings_core.addresses import Address, parse_network
+from moorings_core.base.addresses import Address, parse_network
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Connection, Link, Request, Rule
 from moorings_core.kernel.rtnetlink.objects import SCOPE_LINK

@@ -23,11 +23,11 @@ from moorings_cni.routes import State
 from moorings_cni.transports import routed
 from moorings_cni.transports.unreachable import Problems
 from moorings_cni.uplink import Uplink
-from moorings_core.addresses import Address, Network
+from moorings_core.base.addresses import Address, Network
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import rtnetlink, sysctl
 from moorings_core.kernel.rtnetlink import Connection, Link, Request, Route
 from moorings_core.kernel.rtnetlink.objects import BIRD, SCOPE_LINK
-from moorings_core.log import get_logger
 from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError, Peer, PeerChange, Unreachable
 from moorings_core.ports.node import NodeContext
 

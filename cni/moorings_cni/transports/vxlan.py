@@ -24,10 +24,10 @@ from moorings_cni.backend import Backend
 from moorings_cni.routes import State
 from moorings_cni.transports import tunnels
 from moorings_cni.tunnel_device import ALIAS, DEVICE, SPARE_DEVICES, configured, is_ours, tunnel_of
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import ethtool, rtnetlink
 from moorings_core.kernel.namespaces import call_in_new
 from moorings_core.kernel.rtnetlink import Connection, Forwarding, Link, Neighbour, Request, Route, RtnetlinkError
-from moorings_core.log import get_logger
 from moorings_core.ports.network import VTEP_MAC, NetworkError, Peer, PeerChange
 from moorings_core.ports.node import NodeContext
 

@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from moorings_core.base.limits import MAX_PLANNED_PODS
 from moorings_core.client import resources as r
-from moorings_core.limits import MAX_PLANNED_PODS
 from moorings_core.ports.errors import ApiError, Forbidden
 from moorings_core.ports.objects import Key, Object, Resource, key_of
 

@@ -7,17 +7,17 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from moorings_core.base.component_helpers.pod_group import min_count, pod_group_name
+from moorings_core.base.component_helpers.storage_class import class_of
 from moorings_core.client import resources as r
-from moorings_core.component_helpers.pod_group import min_count, pod_group_name
-from moorings_core.component_helpers.storage_class import class_of
-from moorings_core.controllers.controller_ref import controller_of
-from moorings_core.controllers.pods import is_active
+from moorings_core.kubernetes.controllers.controller_ref import controller_of
+from moorings_core.kubernetes.controllers.pods import is_active
+from moorings_core.kubernetes.scheduler.cycles.scheduling_cycle import Decision
+from moorings_core.kubernetes.scheduler.framework import Rejected
+from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
+from moorings_core.kubernetes.scheduler.volumes.find_matching_volumes import NO_PROVISIONER, SELECTED_NODE
+from moorings_core.kubernetes.scheduler.volumes.volume_binding import BOUND, is_bound
 from moorings_core.ports.objects import Key, Object, Resource, key_of
-from moorings_core.scheduler.cycles.scheduling_cycle import Decision
-from moorings_core.scheduler.framework import Rejected
-from moorings_core.scheduler.offline import OfflineScheduler
-from moorings_core.scheduler.volumes.find_matching_volumes import NO_PROVISIONER, SELECTED_NODE
-from moorings_core.scheduler.volumes.volume_binding import BOUND, is_bound
 
 from . import workloads
 from .snapshot import Snapshot

@@ -13,9 +13,9 @@ from random import Random
 from typing import NamedTuple
 
 from moorings_core.client.resources import NODES
-from moorings_core.scheduler.offline import OfflineScheduler
-from moorings_core.scheduler.profiles.profile import Profile
-from moorings_core.scheduler.state.pod_resources import PODS
+from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
+from moorings_core.kubernetes.scheduler.profiles.profile import Profile
+from moorings_core.kubernetes.scheduler.state.pod_resources import PODS
 
 from .trace import Row
 from .trace_objects import DEFAULT_PODS, node_of, pod_of, pod_spec

@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Sequence
 
+from moorings_core.base.scheme.selectors import LabelSelector, from_label_selector
 from moorings_core.client.resources import NODES
-from moorings_core.controllers import pods
-from moorings_core.controllers.controller_ref import controller_of
+from moorings_core.kubernetes.controllers import pods
+from moorings_core.kubernetes.controllers.controller_ref import controller_of
 from moorings_core.ports.objects import Key, Object, key_of
-from moorings_core.scheme.selectors import LabelSelector, from_label_selector
 
 from .cluster_copy import ClusterCopy, Fate
 

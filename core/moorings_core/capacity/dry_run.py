@@ -9,16 +9,16 @@ import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 
-from moorings_core.api.formats.json_body import deep_copy
-from moorings_core.api.local_client import LocalClient
-from moorings_core.api.requests.context import MASTERS, Context, User, WriteOptions
-from moorings_core.api.rest_storage import RestStorage
 from moorings_core.client.resources import NAMESPACES, PODS, RESOURCE_QUOTAS, SERVICE_ACCOUNTS
+from moorings_core.kubernetes.api.formats.json_body import deep_copy
+from moorings_core.kubernetes.api.local_client import LocalClient
+from moorings_core.kubernetes.api.requests.context import MASTERS, Context, User, WriteOptions
+from moorings_core.kubernetes.api.rest_storage import RestStorage
+from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.cluster import ClusterConfig, ServerConfig
 from moorings_core.ports.errors import AlreadyExists
 from moorings_core.ports.feature_gates import GENERIC_WORKLOAD
 from moorings_core.ports.objects import Object, Resource
-from moorings_core.store.memory import MemoryStore
 
 USER = User("what-if", (MASTERS,))
 KEPT = ("name", "generateName", "namespace", "labels", "annotations", "ownerReferences")

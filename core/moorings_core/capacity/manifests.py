@@ -10,10 +10,10 @@ from typing import NamedTuple
 
 import orjson
 
-from moorings_core.api.formats import yaml_body
-from moorings_core.limits import MAX_BODY_BYTES, MAX_MANIFEST_BYTES
+from moorings_core.base.limits import MAX_BODY_BYTES, MAX_MANIFEST_BYTES
+from moorings_core.base.text_files import decode, not_utf8
+from moorings_core.kubernetes.api.formats import yaml_body
 from moorings_core.ports.objects import Object
-from moorings_core.text_files import decode, not_utf8
 
 from .errors import BadInput
 

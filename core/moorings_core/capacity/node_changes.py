@@ -11,14 +11,14 @@ from fractions import Fraction
 from random import Random
 from typing import NamedTuple
 
-from moorings_core.limits import MAX_PLANNED_NODES
+from moorings_core.base.limits import MAX_PLANNED_NODES
+from moorings_core.base.scheme.selectors import parse_labels
+from moorings_core.base.suggestions import nearest
+from moorings_core.base.values.names import HUGE_PAGES
+from moorings_core.base.values.taints import TAINT
+from moorings_core.kubernetes.scheduler.state.pod_resources import CPU, MEMORY, PODS, STORAGE
 from moorings_core.ports.node import RECLAIMED
 from moorings_core.ports.objects import Object
-from moorings_core.scheduler.state.pod_resources import CPU, MEMORY, PODS, STORAGE
-from moorings_core.scheme.selectors import parse_labels
-from moorings_core.suggestions import nearest
-from moorings_core.values.names import HUGE_PAGES
-from moorings_core.values.taints import TAINT
 
 from . import trace_values
 from .errors import BadInput

@@ -8,11 +8,11 @@ from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config import cluster_map
 from moorings_core.config.cluster_file import parse
 from moorings_core.config.yaml_reader import parse_document
+from moorings_core.kubernetes.scheduler.configuration import Configuration, configuration
+from moorings_core.kubernetes.scheduler.profiles.packing import PACKING
+from moorings_core.kubernetes.scheduler.profiles.profile import Profile
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Forbidden
-from moorings_core.scheduler.configuration import Configuration, configuration
-from moorings_core.scheduler.profiles.packing import PACKING
-from moorings_core.scheduler.profiles.profile import Profile
 
 from .errors import BadInput
 

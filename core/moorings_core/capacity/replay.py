@@ -13,12 +13,12 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from moorings_core.base.limits import MAX_PLANNED_NODES, MAX_PLANNED_PODS
 from moorings_core.client.resources import NODES
-from moorings_core.limits import MAX_PLANNED_NODES, MAX_PLANNED_PODS
+from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
+from moorings_core.kubernetes.scheduler.profiles.profile import Profile
+from moorings_core.kubernetes.scheduler.state.pod_resources import CPU, MEMORY
 from moorings_core.ports.objects import Key, Object
-from moorings_core.scheduler.offline import OfflineScheduler
-from moorings_core.scheduler.profiles.profile import Profile
-from moorings_core.scheduler.state.pod_resources import CPU, MEMORY
 
 from .errors import BadInput
 from .timeline import Peak, Timeline, Waits

@@ -8,13 +8,13 @@ from dataclasses import dataclass, field
 from random import Random
 
 from moorings_core.client import resources as r
-from moorings_core.controllers import daemonset_pods
-from moorings_core.controllers.pods import is_active
+from moorings_core.kubernetes.controllers import daemonset_pods
+from moorings_core.kubernetes.controllers.pods import is_active
+from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
+from moorings_core.kubernetes.scheduler.profiles.profile import Profile
+from moorings_core.kubernetes.scheduler.state.node_info import NodeInfoTable
+from moorings_core.kubernetes.scheduler.state.pod_resources import CPU, MEMORY
 from moorings_core.ports.objects import Object, key_of
-from moorings_core.scheduler.offline import OfflineScheduler
-from moorings_core.scheduler.profiles.profile import Profile
-from moorings_core.scheduler.state.node_info import NodeInfoTable
-from moorings_core.scheduler.state.pod_resources import CPU, MEMORY
 
 from . import drain, node_changes
 from .additions import Additions, Applier

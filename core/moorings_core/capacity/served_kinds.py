@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
+from moorings_core.base.suggestions import nearest
 from moorings_core.client.http import HttpClient
 from moorings_core.ports.errors import NotFound
-from moorings_core.suggestions import nearest
 
 from .additions import READ
 from .manifests import Manifest

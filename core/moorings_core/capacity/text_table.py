@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from moorings_core.terminal.output import aligned, line_width
+from moorings_core.base.terminal.output import aligned, line_width
 
 from .svg import printable
 

@@ -10,9 +10,9 @@ import math
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple, TypeVar
 
-from moorings_core.limits import MAX_PLANNED_PODS
-from moorings_core.scheduler.state.pod_resources import CPU, MEMORY, PODS, STORAGE
-from moorings_core.suggestions import nearest
+from moorings_core.base.limits import MAX_PLANNED_PODS
+from moorings_core.base.suggestions import nearest
+from moorings_core.kubernetes.scheduler.state.pod_resources import CPU, MEMORY, PODS, STORAGE
 
 from . import trace_values
 from .errors import BadInput

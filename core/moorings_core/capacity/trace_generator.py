@@ -11,7 +11,7 @@ from random import Random
 
 import click
 
-from moorings_core.scheduler.state.pod_resources import CPU, MEMORY
+from moorings_core.kubernetes.scheduler.state.pod_resources import CPU, MEMORY
 
 from .trace import JOB, MACHINE, Row
 

@@ -8,8 +8,8 @@ import zlib
 from collections.abc import Iterator
 from typing import BinaryIO, cast
 
-from moorings_core.limits import MAX_TRACE_LINE_LENGTH, MAX_TRACE_LINES
-from moorings_core.text_files import HEAD, encoding_of, not_utf8
+from moorings_core.base.limits import MAX_TRACE_LINE_LENGTH, MAX_TRACE_LINES
+from moorings_core.base.text_files import HEAD, encoding_of, not_utf8
 
 from .errors import BadInput
 

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from moorings_core.kubernetes.scheduler.state.pod_resources import CPU, PODS
 from moorings_core.ports.objects import Object
-from moorings_core.scheduler.state.pod_resources import CPU, PODS
 
 from .trace import Row
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from datetime import UTC, datetime
 
-from moorings_core.scheduler.state.pod_resources import CPU, MAX_AMOUNT, MEMORY, STORAGE
-from moorings_core.values.durations import seconds_of
-from moorings_core.values.quantity import parse
+from moorings_core.base.values.durations import seconds_of
+from moorings_core.base.values.quantity import parse
+from moorings_core.kubernetes.scheduler.state.pod_resources import CPU, MAX_AMOUNT, MEMORY, STORAGE
 
 MAX_SECONDS = 1e11
 NUMBER = re.compile(r"\+?(\d{1,18}\.?\d{0,18}|\.\d{1,18})([eE][+-]?\d{1,2})?", re.ASCII)

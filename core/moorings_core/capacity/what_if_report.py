@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Sequence
 
-from moorings_core.controllers.controller_ref import controller_of
-from moorings_core.controllers.deployment_revisions import HASH
+from moorings_core.kubernetes.controllers.controller_ref import controller_of
+from moorings_core.kubernetes.controllers.deployment_revisions import HASH
 from moorings_core.ports.objects import Object, key_of
 
 from .cluster_copy import Fate

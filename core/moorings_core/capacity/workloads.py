@@ -6,8 +6,8 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from moorings_core.client import resources as r
-from moorings_core.controllers import daemonset_pods, deployment_revisions, pods, statefulset_pods
-from moorings_core.controllers.controller_ref import controller_of
+from moorings_core.kubernetes.controllers import daemonset_pods, deployment_revisions, pods, statefulset_pods
+from moorings_core.kubernetes.controllers.controller_ref import controller_of
 from moorings_core.ports.objects import Object, key_of
 
 from .snapshot import Snapshot

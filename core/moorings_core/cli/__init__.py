@@ -14,7 +14,7 @@ from importlib import import_module
 
 import click
 
-from moorings_core.entry_points import EntryPoint, entry_points
+from moorings_core.base.entry_points import EntryPoint, entry_points
 
 BUILT_IN = {
     "server": ("moorings_core.cli.server", "Run the control plane on this machine."),
@@ -131,7 +131,7 @@ def connection_advice(error: Exception) -> str:
 
 
 def _missing_package(module: str) -> str:
-    from moorings_core.extras import LAB_PACKAGES
+    from moorings_core.base.extras import LAB_PACKAGES
 
     advice = "repeat the installation from your clone, wheel or git URL without --no-deps"
     if module in LAB_PACKAGES:

@@ -10,13 +10,13 @@ from pathlib import Path
 
 import click
 
+from moorings_core.base.terminal.output import table
+from moorings_core.base.terminal.plans import Method, PlanStep
+from moorings_core.base.values.durations import flag_seconds
 from moorings_core.client.kubeconfig import load
-from moorings_core.operations.access import grants
-from moorings_core.operations.access.kubeconfig_file import KubeconfigFile
-from moorings_core.operations.access.objects import ALL_NAMESPACES, Rights
-from moorings_core.terminal.output import table
-from moorings_core.terminal.plans import Method, PlanStep
-from moorings_core.values.durations import flag_seconds
+from moorings_core.clusters.access import grants
+from moorings_core.clusters.access.kubeconfig_file import KubeconfigFile
+from moorings_core.clusters.access.objects import ALL_NAMESPACES, Rights
 
 from .admin_connection import with_server
 from .cluster_options import LAB_ARGUMENT, ChosenCluster

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import click
 
-from moorings_core.compatibility.moved_modules import names_moved_to
+from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.config import installation
 
 from .cluster_options import Default, choosing_cluster
@@ -20,4 +20,4 @@ KUBECONFIG = click.option(
 with_server = choosing_cluster(Default.SERVER, KUBECONFIG)
 
 
-__getattr__ = names_moved_to("moorings_core.operations.admin_client")
+__getattr__ = names_moved_to("moorings_core.client.admin_client")

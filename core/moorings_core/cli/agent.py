@@ -9,14 +9,14 @@ from pathlib import Path
 
 import click
 
-from moorings_core.agent.main import AgentOptions, run_agent
+from moorings_core.base.log import setup_logging
+from moorings_core.base.pki.node_credentials import NodeCredentials
+from moorings_core.base.supervise import until_stopped
+from moorings_core.clusters.restarts import code_stamp
+from moorings_core.clusters.restarts.reexec import RestartDue, reap_inherited_children, reexec
 from moorings_core.kernel import core_dumps, malloc_trim, open_file_limit
-from moorings_core.log import setup_logging
-from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.ports.errors import MooringsError
-from moorings_core.restarts import code_stamp
-from moorings_core.restarts.reexec import RestartDue, reap_inherited_children, reexec
-from moorings_core.supervise import until_stopped
+from moorings_core.processes.agent.main import AgentOptions, run_agent
 
 from .node_name import node_name
 from .options import LOG_LEVEL
@@ -36,7 +36,7 @@ class NoCredentials(MooringsError):
 def _taints(context: click.Context, parameter: click.Parameter, texts: tuple[str, ...]) -> tuple[dict[str, str], ...]:
     if not texts:
         return ()
-    from moorings_core.values.taints import parse_taint
+    from moorings_core.base.values.taints import parse_taint
 
     taints = {}
     for text in texts:

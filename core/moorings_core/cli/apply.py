@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 import click
 
+from moorings_core.base.terminal.signals import ended_by_signals
 from moorings_core.ports.losses import Waiver
-from moorings_core.terminal.signals import ended_by_signals
 
 from .cluster_choice import Target
 from .cluster_file_argument import ClusterFile
@@ -21,9 +21,9 @@ from .plan_options import OF_REMOVALS, with_review, with_waivers
 from .swap_options import timeout_option
 
 if TYPE_CHECKING:
-    from moorings_core.operations.apply.options import ApplyOptions
-    from moorings_core.operations.apply.site import Site
-    from moorings_core.terminal.plan_review import Review
+    from moorings_core.base.terminal.plan_review import Review
+    from moorings_core.clusters.apply.options import ApplyOptions
+    from moorings_core.clusters.apply.site import Site
 
 FILE = click.option("-f", "--file", "file", type=ClusterFile(), required=True, help="the cluster file, - for standard input")
 
@@ -64,9 +64,9 @@ def apply(
 
     Example: moorings apply -f cluster.yaml --dry-run
     """
+    from moorings_core.clusters.apply import execution
+    from moorings_core.clusters.apply.options import ApplyOptions
     from moorings_core.config import read
-    from moorings_core.operations.apply import execution
-    from moorings_core.operations.apply.options import ApplyOptions
     from moorings_core.swaps.backend_swap import Options
 
     from .file_target import target_of_file
@@ -90,11 +90,11 @@ def site_of(
     target: Target | None, file: Path, text: str, options: ApplyOptions, bundles: tuple[Path, ...] = (), *, force: bool = False
 ) -> AbstractAsyncContextManager[Site]:
     """Open the machines, the hosts or the lab that `target_of_file` has chosen; without a name, its metadata.name is the lab."""
+    from moorings_core.clusters.apply.site import hosts
     from moorings_core.config.kubeconfig_choice import labs
-    from moorings_core.operations.apply.site import hosts
 
     if target is None:
-        from moorings_core.operations.clusters import cluster_text, machines_site, session
+        from moorings_core.clusters.lifecycle import cluster_text, machines_site, session
 
         waivers = options.waivers.union(OF_REMOVALS) if force else options.waivers
         of_machines = session.Options(max(options.timeout, MACHINE_SECONDS), options.dry_run, bundles, waivers=waivers)

@@ -6,7 +6,7 @@ import re
 
 import click
 
-from moorings_core.terminal.output import UNLIMITED, Row, line_width, show
+from moorings_core.base.terminal.output import UNLIMITED, Row, line_width, show
 
 from .options import OUTPUT
 

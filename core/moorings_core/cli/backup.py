@@ -6,11 +6,11 @@ from pathlib import Path
 
 import click
 
-from moorings_core.compatibility.moved_modules import names_moved_to
-from moorings_core.operations.backups.save import save
+from moorings_core.base.compatibility.moved_modules import names_moved_to
+from moorings_core.base.terminal.plan_review import announce_host
+from moorings_core.base.terminal.plans import Method, PlanStep
+from moorings_core.clusters.store_backups.save import save
 from moorings_core.ports.losses import Loss, LossKind, ObjectName
-from moorings_core.terminal.plan_review import announce_host
-from moorings_core.terminal.plans import Method, PlanStep
 
 from .host_options import CONFIG, DATA
 from .options import with_dry_run
@@ -37,4 +37,4 @@ def command(file: Path, data: Path, config_file: Path | None, force: bool = Fals
         click.echo(f"{contents} in {file}")
 
 
-__getattr__ = names_moved_to("moorings_core.server.store_choice")
+__getattr__ = names_moved_to("moorings_core.kubernetes.store.store_choice")

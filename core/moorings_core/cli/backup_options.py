@@ -47,7 +47,7 @@ def with_repository(flag: str, default: str) -> Verb:
     def decorate(verb: Verb) -> Verb:
         @functools.wraps(verb)
         def called(**arguments: Any) -> Any:
-            from moorings_core.operations.volumes.repositories import Address
+            from moorings_core.volumes.commands.repositories import Address
 
             fields = {name: arguments.pop(name) for name in ("location", "password_file", "region", "credentials_secret", "ca_file")}
             endpoint = arguments.pop("endpoint").rstrip("/")

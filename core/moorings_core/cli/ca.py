@@ -7,11 +7,11 @@ from pathlib import Path
 
 import click
 
-from moorings_core.operations.keys import ca_rotation_steps
-from moorings_core.operations.keys.ca_rotation_driver import CaRotationDriver
+from moorings_core.base.terminal.plan_review import announce_host
+from moorings_core.base.terminal.plans import Method, PlanStep
+from moorings_core.clusters.keys import ca_rotation_steps
+from moorings_core.clusters.keys.ca_rotation_driver import CaRotationDriver
 from moorings_core.ports.losses import Loss, LossKind
-from moorings_core.terminal.plan_review import announce_host
-from moorings_core.terminal.plans import Method, PlanStep
 
 from .host_options import DATA
 from .option_types import Seconds

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorings_core.terminal.progress import say
+from moorings_core.base.terminal.progress import say
 
 from .option_types import ChoiceWithSynonyms
 from .options import EXISTING_FILE, STATUS_ADDRESS, Group
@@ -48,8 +48,8 @@ def controller(kubeconfig: Path | None, config: Path, ports: tuple[str, ...], mi
 
     Example: moorings chart controller --config cluster.yaml --port network
     """
-    from moorings_core.standalone.controller import port_steps, serve
-    from moorings_core.supervise import until_stopped
+    from moorings_core.base.supervise import until_stopped
+    from moorings_core.processes.standalone.controller import port_steps, serve
 
     steps = port_steps(ports, migration=migration)
     _run(kubeconfig, lambda client: until_stopped(serve(client, config.read_text(), steps, status_address)))
@@ -66,9 +66,9 @@ def apply(kubeconfig: Path | None, config: Path, ports: tuple[str, ...], daemon_
 
     Example: moorings chart apply --config cluster.yaml --port network
     """
-    from moorings_core.operations import swapping
-    from moorings_core.standalone import values
-    from moorings_core.standalone.rollout import wait_for_rollouts
+    from moorings_core.processes.standalone import values
+    from moorings_core.processes.standalone.rollout import wait_for_rollouts
+    from moorings_core.swaps import swapping
 
     async def work(client: HttpClient) -> None:
         async def swap(spec: Spec) -> None:
@@ -95,7 +95,7 @@ def uninstall(kubeconfig: Path | None, ports: tuple[str, ...], timeout: float) -
 
     Example: moorings chart uninstall --port network --port services
     """
-    from moorings_core.standalone.uninstall import uninstall as run
+    from moorings_core.processes.standalone.uninstall import uninstall as run
 
     _run(kubeconfig, lambda client: run(client, ports, timeout, say))
 
@@ -103,8 +103,8 @@ def uninstall(kubeconfig: Path | None, ports: tuple[str, ...], timeout: float) -
 def _run(kubeconfig: Path | None, work: Callable[[HttpClient], Awaitable[None]]) -> None:
     import asyncio
 
-    from moorings_core.log import setup_logging
-    from moorings_core.standalone.connection import connect
+    from moorings_core.base.log import setup_logging
+    from moorings_core.processes.standalone.connection import connect
 
     async def connected() -> None:
         client = connect(kubeconfig, "moorings-controller")

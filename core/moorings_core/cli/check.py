@@ -6,12 +6,12 @@ from typing import Any
 
 import click
 
-from moorings_core.operations.check.results import CHECKS, Settings
+from moorings_core.base.terminal.finding_output import Layout
+from moorings_core.base.terminal.output import show
+from moorings_core.base.terminal.progress import say
+from moorings_core.base.terminal.signals import ended_by_signals
+from moorings_core.health.check.results import CHECKS, Settings
 from moorings_core.ports.findings import Verdict
-from moorings_core.terminal.finding_output import Layout
-from moorings_core.terminal.output import show
-from moorings_core.terminal.progress import say
-from moorings_core.terminal.signals import ended_by_signals
 
 from .cluster_options import ChosenCluster, with_cluster
 from .option_types import WholeSeconds
@@ -46,7 +46,7 @@ def command(cluster: ChosenCluster, only: tuple[str, ...], skip: tuple[str, ...]
 
     Example: moorings check --kubeconfig ~/.kube/config --skip loadbalancer
     """
-    from moorings_core.operations.check.runner import run_checks
+    from moorings_core.health.check.runner import run_checks
 
     settings = Settings(checks=frozenset(only or CHECKS) - set(skip), **options)
     if not settings.checks:

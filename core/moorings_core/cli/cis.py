@@ -8,10 +8,10 @@ from pathlib import Path
 
 import click
 
-from moorings_core.compatibility.moved_modules import names_moved_to
-from moorings_core.operations.cis.rows import check_all
+from moorings_core.base.compatibility.moved_modules import names_moved_to
+from moorings_core.base.terminal.finding_output import Layout, exit_code
+from moorings_core.health.cis.rows import check_all
 from moorings_core.ports.findings import Verdict
-from moorings_core.terminal.finding_output import Layout, exit_code
 
 from .admin_connection import with_server
 from .cluster_options import LAB_ARGUMENT, ChosenCluster
@@ -40,4 +40,4 @@ def command(cluster: ChosenCluster, data: Path, output: str) -> None:
     sys.exit(exit_code(findings))
 
 
-__getattr__ = names_moved_to("moorings_core.operations.cis.rows")
+__getattr__ = names_moved_to("moorings_core.health.cis.rows")

@@ -10,10 +10,10 @@ from pathlib import Path
 
 import click
 
-from moorings_core.operations.acceptance import OPTIONAL_STEPS
-from moorings_core.terminal.finding_output import Layout, exit_code
-from moorings_core.terminal.plan_review import ask, is_at_terminal
-from moorings_core.terminal.signals import Interruptions, UnfailingOutput, ended_by_signals
+from moorings_core.base.terminal.finding_output import Layout, exit_code
+from moorings_core.base.terminal.plan_review import ask, is_at_terminal
+from moorings_core.base.terminal.signals import Interruptions, UnfailingOutput, ended_by_signals
+from moorings_core.clusters.acceptance import OPTIONAL_STEPS
 
 from .cluster_lifecycle import BUNDLES, CHECK_IMAGE, FILE, NEW_FILE
 from .option_types import WholeSeconds
@@ -63,9 +63,9 @@ def acceptance(
 
     Example: moorings cloud acceptance -f aws.yaml
     """
-    from moorings_core.operations.acceptance.run import Request, run
-    from moorings_core.operations.clusters.cluster_text import ClusterFile
-    from moorings_core.operations.clusters.session import Options
+    from moorings_core.clusters.acceptance.run import Request, run
+    from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
+    from moorings_core.clusters.lifecycle.session import Options
 
     def confirm(question: str) -> None:
         if not yes:

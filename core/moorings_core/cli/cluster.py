@@ -8,13 +8,13 @@ from pathlib import Path
 
 import click
 
-from moorings_core.compatibility.moved_modules import names_moved_to
+from moorings_core.base.compatibility.moved_modules import names_moved_to
+from moorings_core.base.terminal.finding_output import exit_code
+from moorings_core.client.admin_client import connected
+from moorings_core.clusters.apply.options import ApplyOptions
 from moorings_core.config import read
-from moorings_core.operations.admin_client import connected
-from moorings_core.operations.apply.options import ApplyOptions
-from moorings_core.operations.status.cluster_status import LAYOUT, cluster_status
+from moorings_core.health.cluster_status import LAYOUT, cluster_status
 from moorings_core.ports.findings import Finding
-from moorings_core.terminal.finding_output import exit_code
 
 from . import cluster_lifecycle, cluster_recovery, cluster_report
 from .admin_connection import with_server
@@ -74,4 +74,4 @@ def report(found: list[Finding], output: str) -> None:
     sys.exit(exit_code(found))
 
 
-__getattr__ = names_moved_to("moorings_core.operations.status.cluster_status")
+__getattr__ = names_moved_to("moorings_core.health.cluster_status")

@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING, NamedTuple, TypeVar
 import click
 
 if TYPE_CHECKING:
+    from moorings_core.base.terminal.plan_review import Preview
     from moorings_core.client.http import HttpClient
-    from moorings_core.terminal.plan_review import Preview
 
 T = TypeVar("T")
 
@@ -111,9 +111,9 @@ class ChosenCluster:
 
     def announce(self, *, dry_run: bool = False, output: str = "text") -> Preview:
         """Print the target of a change, or leave that to the plan of a dry run. Raises MooringsError, UsageError."""
+        from moorings_core.base.terminal.plan_review import announce
+        from moorings_core.client.admin_client import require_kubeconfig
         from moorings_core.client.kubeconfig import load
-        from moorings_core.operations.admin_client import require_kubeconfig
-        from moorings_core.terminal.plan_review import announce
 
         if self.environment_kubeconfig and not self.named_target:
             self.warn_of_ignored_variable("is missing or has no current context")
@@ -128,7 +128,7 @@ class ChosenCluster:
 
     def run(self, work: Callable[[HttpClient], Awaitable[T]]) -> T:
         """Return what `work` returns, given a client of the cluster."""
-        from moorings_core.operations.admin_client import with_client
+        from moorings_core.client.admin_client import with_client
 
         return with_client(self.kubeconfig(), work)
 

@@ -17,8 +17,8 @@ class ClusterFile(click.Path):
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
         """Return the file's path. Raises BadParameter."""
+        from moorings_core.base.suggestions import nearest
         from moorings_core.config.kubeconfig_choice import bundled_cluster_files
-        from moorings_core.suggestions import nearest
 
         known = bundled_cluster_files()
         if os.path.isdir(value) and os.path.isfile(file := Path(value, "cluster.yaml")):

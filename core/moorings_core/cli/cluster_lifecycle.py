@@ -11,11 +11,11 @@ from pathlib import Path
 
 import click
 
-from moorings_core.operations.bundles.platforms import ARCHITECTURES, OLDEST_GLIBC, PYTHONS, Platform
+from moorings_core.base.terminal.plan_review import Review, ask
+from moorings_core.base.terminal.progress import say
+from moorings_core.base.terminal.signals import ended_by_signals
+from moorings_core.clusters.bundles.platforms import ARCHITECTURES, OLDEST_GLIBC, PYTHONS, Platform
 from moorings_core.ports.losses import Waiver
-from moorings_core.terminal.plan_review import Review, ask
-from moorings_core.terminal.progress import say
-from moorings_core.terminal.signals import ended_by_signals
 
 from .option_types import WholeSeconds
 from .options import EXISTING_FILE, FILE_OR_STDIN
@@ -59,9 +59,9 @@ def create(file: Path, review: Review, bundles: tuple[Path, ...], check: bool, c
 
     Example: export KUBECONFIG=$(moorings cluster create -f metal.yaml)
     """
-    from moorings_core.operations.clusters import creation
-    from moorings_core.operations.clusters.cluster_text import ClusterFile
-    from moorings_core.operations.clusters.session import Options
+    from moorings_core.clusters.lifecycle import creation
+    from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
+    from moorings_core.clusters.lifecycle.session import Options
 
     with ended_by_signals():
         options = Options(timeout, review.dry_run, bundles, check, check_image)
@@ -95,9 +95,9 @@ def upgrade(
 
     Example: moorings cluster upgrade -f metal.yaml
     """
-    from moorings_core.operations.clusters import upgrade as operation
-    from moorings_core.operations.clusters.cluster_text import ClusterFile
-    from moorings_core.operations.clusters.session import Options
+    from moorings_core.clusters.lifecycle import upgrade as operation
+    from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
+    from moorings_core.clusters.lifecycle.session import Options
 
     with ended_by_signals():
         asyncio.run(
@@ -120,8 +120,8 @@ def delete(file: Path, review: Review, delete_data: bool, waivers: frozenset[Wai
 
     Example: moorings cluster delete -f gce.yaml
     """
-    from moorings_core.operations.clusters import deletion
-    from moorings_core.operations.clusters.cluster_text import ClusterFile
+    from moorings_core.clusters.lifecycle import deletion
+    from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
 
     cluster = ClusterFile.load(file, is_in_use=True)
 
@@ -153,8 +153,8 @@ def bundle(output: Path, file: Path | None, python: str, architecture: str, glib
 
     Example: moorings cluster bundle moorings.bundle --python 3.12 --architecture aarch64
     """
+    from moorings_core.clusters.bundles import building
     from moorings_core.config import load_text, read
-    from moorings_core.operations.bundles import building
 
     if output.exists():
         raise click.UsageError(f"{output} exists: choose another name, or remove it")

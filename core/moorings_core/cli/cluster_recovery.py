@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from moorings_core.base.terminal.plan_review import Review
+from moorings_core.base.terminal.signals import ended_by_signals
 from moorings_core.ports.losses import Waiver
-from moorings_core.terminal.plan_review import Review
-from moorings_core.terminal.signals import ended_by_signals
 
 from .backup_options import MAX_PAUSE, valid_id
 from .cluster_lifecycle import BUNDLES, CHECK, CHECK_IMAGE, FILE, TIMEOUT, as_progress, report_kubeconfig
@@ -20,7 +20,7 @@ from .options import EXISTING_FILE, OUTPUT
 from .plan_options import with_review, with_waivers
 
 if TYPE_CHECKING:
-    from moorings_core.operations.volumes.repositories import Address
+    from moorings_core.volumes.commands.repositories import Address
 
 
 def _with_address(verb: Verb) -> Verb:
@@ -32,8 +32,8 @@ def _with_address(verb: Verb) -> Verb:
     @click.option("--ca-file", type=EXISTING_FILE, help="the certificate authority of the S3 service")
     @functools.wraps(verb)
     def called(location: str | None, password_file: Path | None, endpoint: str, region: str, ca_file: Path | None, **arguments: Any) -> Any:
-        from moorings_core.operations.recovery.sources import absolute
-        from moorings_core.operations.volumes.repositories import Address
+        from moorings_core.clusters.recovery.sources import absolute
+        from moorings_core.volumes.commands.repositories import Address
 
         if location is None:
             if password_file or arguments.get("prefix"):
@@ -64,8 +64,8 @@ def backup(
 
     Example: moorings cluster backup -f gce.yaml --to s3://bucket/shop
     """
-    from moorings_core.operations.clusters.cluster_text import ClusterFile
-    from moorings_core.operations.recovery.backup import BackupOptions, back_up
+    from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
+    from moorings_core.clusters.recovery.backup import BackupOptions, back_up
 
     with ended_by_signals():
         written = asyncio.run(
@@ -84,8 +84,8 @@ def backups(file: Path, address: Address, output: str) -> None:
 
     Example: moorings cluster backups -f gce.yaml s3://bucket/shop
     """
-    from moorings_core.operations.clusters.cluster_text import ClusterFile
-    from moorings_core.operations.recovery.listing import show
+    from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
+    from moorings_core.clusters.recovery.listing import show
 
     with ended_by_signals():
         show(ClusterFile.load(file, is_in_use=True), address, output)
@@ -114,9 +114,9 @@ def restore(file: Path, address: Address, prefix: str, replace_store: bool, revi
 
     Example: moorings cluster restore -f metal.yaml s3://bucket/shop --password-file shop.password
     """
-    from moorings_core.operations.clusters.cluster_text import ClusterFile
-    from moorings_core.operations.clusters.session import Options
-    from moorings_core.operations.recovery import restore as operation
+    from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
+    from moorings_core.clusters.lifecycle.session import Options
+    from moorings_core.clusters.recovery import restore as operation
 
     settings = Options(dry_run=review.dry_run, **options)
     with ended_by_signals():

@@ -15,7 +15,7 @@ from .cluster_file_argument import ClusterFile
 from .cluster_options import LAB_ARGUMENT, ChosenCluster
 
 if TYPE_CHECKING:
-    from moorings_core.operations.report.archive import Report
+    from moorings_core.clusters.report.archive import Report
 
 
 @click.command("report")
@@ -42,8 +42,8 @@ def command(cluster: ChosenCluster, file: Path | None, out: Path | None) -> None
 
 
 def _collect(cluster: ChosenCluster, file: Path | None) -> Report:
-    from moorings_core.operations.clusters import cluster_text
-    from moorings_core.operations.report import collection
+    from moorings_core.clusters.lifecycle import cluster_text
+    from moorings_core.clusters.report import collection
 
     if file is not None:
         if cluster.has_flags:

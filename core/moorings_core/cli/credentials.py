@@ -6,12 +6,12 @@ from pathlib import Path
 
 import click
 
-from moorings_core.compatibility.moved_modules import names_moved_to
-from moorings_core.operations.nodes.credentials import issue
-from moorings_core.pki.node_credentials import NodeCredentials
+from moorings_core.base.compatibility.moved_modules import names_moved_to
+from moorings_core.base.pki.node_credentials import NodeCredentials
+from moorings_core.base.terminal.plan_review import announce_host
+from moorings_core.base.terminal.plans import Method, PlanStep
+from moorings_core.clusters.nodes.credentials import issue
 from moorings_core.ports.losses import Loss, LossKind, ObjectName
-from moorings_core.terminal.plan_review import announce_host
-from moorings_core.terminal.plans import Method, PlanStep
 
 from .host_options import CONFIG, DATA
 from .node_name import node_name
@@ -51,4 +51,4 @@ def command(
         click.echo(str(out))
 
 
-__getattr__ = names_moved_to("moorings_core.operations.nodes.credentials")
+__getattr__ = names_moved_to("moorings_core.clusters.nodes.credentials")

@@ -23,12 +23,12 @@ def diff(file: Path, cluster: ChosenCluster, output: str = "text") -> None:
 
     Example: moorings diff -f cluster.yaml
     """
+    from moorings_core.base.terminal.plan_review import Review
+    from moorings_core.base.terminal.plans import Plan
+    from moorings_core.clusters.apply.options import ApplyOptions
+    from moorings_core.clusters.apply.plan import field_step, propose
+    from moorings_core.clusters.apply.site import NotRunning
     from moorings_core.config import read
-    from moorings_core.operations.apply.options import ApplyOptions
-    from moorings_core.operations.apply.plan import field_step, propose
-    from moorings_core.operations.apply.site import NotRunning
-    from moorings_core.terminal.plan_review import Review
-    from moorings_core.terminal.plans import Plan
 
     from .file_target import target_of_file
 

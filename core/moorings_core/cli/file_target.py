@@ -6,10 +6,10 @@ from dataclasses import replace
 
 import click
 
+from moorings_core.client.admin_client import cluster_config
 from moorings_core.config import cluster_file
 from moorings_core.config.kubeconfig_choice import lab_names, labs
 from moorings_core.config.yaml_reader import parse_document
-from moorings_core.operations.admin_client import cluster_config
 
 from .cluster_choice import ChosenCluster, Default, Target
 

@@ -9,16 +9,16 @@ from pathlib import Path
 
 import click
 
-from moorings_core.compatibility.moved_modules import names_moved_to
+from moorings_core.base.compatibility.moved_modules import names_moved_to
+from moorings_core.base.terminal.plan_review import announce_host
+from moorings_core.base.terminal.plans import Method, PlanStep
+from moorings_core.clusters.install import agent as agent_installation
+from moorings_core.clusters.install import server as server_installation
+from moorings_core.clusters.install import systemd_units
+from moorings_core.clusters.install.install_checks import InstallRefused
+from moorings_core.clusters.install.process import TOKEN_VARIABLE
 from moorings_core.config import installation
 from moorings_core.config.installation import Flags
-from moorings_core.operations.install import agent as agent_installation
-from moorings_core.operations.install import server as server_installation
-from moorings_core.operations.install import systemd_units
-from moorings_core.operations.install.install_checks import InstallRefused
-from moorings_core.operations.install.process import TOKEN_VARIABLE
-from moorings_core.terminal.plan_review import announce_host
-from moorings_core.terminal.plans import Method, PlanStep
 
 from .host_options import is_given
 from .node_name import node_name
@@ -176,4 +176,4 @@ def _given(option: str, value: object) -> list[str]:
     return [f"--{option}", str(value)] if is_given(option) else []
 
 
-__getattr__ = names_moved_to("moorings_core.operations.install.install_wait")
+__getattr__ = names_moved_to("moorings_core.clusters.install.install_wait")

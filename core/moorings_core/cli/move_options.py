@@ -7,7 +7,7 @@ from typing import Any
 
 import click
 
-from moorings_core.values.durations import seconds_of
+from moorings_core.base.values.durations import seconds_of
 
 FORCE = click.option(
     "--force", "--allow-unowned-pods", is_flag=True, help="also move the volumes of pods without an owner, which restarts their containers"

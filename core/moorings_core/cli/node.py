@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Protocol
 import click
 from click.shell_completion import CompletionItem
 
-from moorings_core.entry_points import entry_points
+from moorings_core.base.entry_points import entry_points
+from moorings_core.base.terminal.plan_review import Review, announce
 from moorings_core.ports.losses import Waiver
-from moorings_core.terminal.plan_review import Review, announce
 
 from .cluster_options import with_lab_options
 from .host_options import is_given
@@ -111,10 +111,10 @@ def add(
     switches: tuple[str, ...] = (),
 ) -> None:
     """Add a node to a running lab, or with --cloud to a cluster on hosts. Example: moorings node add --cpu 2 --memory 1Gi"""
+    from moorings_core.base.values.sizes import parse_bytes
     from moorings_core.config import lab_disk
     from moorings_core.ports.cluster import LabNode
     from moorings_core.ports.topology import MAIN_SWITCH
-    from moorings_core.values.sizes import parse_bytes
 
     if wrong := next((label for label in labels if not label.partition("=")[1]), None):
         raise click.UsageError(f"--label {wrong}: expected NAME=VALUE")
@@ -130,7 +130,7 @@ def add(
         raise click.UsageError(f"--disk {disk}: {error}") from error
     pairs = {key: value for key, _, value in (label.partition("=") for label in labels)}
     if cloud:
-        from moorings_core.operations.nodes import cloud_nodes
+        from moorings_core.clusters.nodes import cloud_nodes
 
         _refuse_kubeconfig()
         if switches:
@@ -160,7 +160,7 @@ def remove(
     """Drain a node, then remove it and its disk. Example: moorings node remove node-3"""
 
     if cloud:
-        from moorings_core.operations.nodes import cloud_nodes
+        from moorings_core.clusters.nodes import cloud_nodes
 
         _refuse_kubeconfig()
         asyncio.run(cloud_nodes.remove(data, node_name, wait, force=force, review=review, waivers=waivers))

@@ -7,7 +7,7 @@ from typing import Any
 
 import click
 
-from moorings_core.values.durations import flag_seconds
+from moorings_core.base.values.durations import flag_seconds
 
 
 def _seconds(value: object) -> float:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from moorings_core.suggestions import nearest
+from moorings_core.base.suggestions import nearest
 
 SECTIONS = {
     "Get started": "demo doctor examples backends schema completion",

@@ -32,7 +32,7 @@ def with_review(verb: Verb) -> Verb:
 
     @functools.wraps(verb)
     def called(*words: Any, dry_run: bool = False, output: str = "text", yes: bool = False, **options: Any) -> Any:
-        from moorings_core.terminal.plan_review import Review
+        from moorings_core.base.terminal.plan_review import Review
 
         return verb(*words, review=Review(dry_run, output, may_ask=not yes), **options)
 

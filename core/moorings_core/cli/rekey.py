@@ -7,10 +7,10 @@ from pathlib import Path
 
 import click
 
-from moorings_core.operations.keys import rekey
-from moorings_core.pki.encryption_keys import add_key
-from moorings_core.terminal.plan_review import announce_host
-from moorings_core.terminal.plans import Method, PlanStep
+from moorings_core.base.pki.encryption_keys import add_key
+from moorings_core.base.terminal.plan_review import announce_host
+from moorings_core.base.terminal.plans import Method, PlanStep
+from moorings_core.clusters.keys import rekey
 
 from .host_options import CONFIG, DATA
 from .option_types import Seconds

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import click
 
+from moorings_core.base.terminal.plan_review import announce_host
+from moorings_core.base.terminal.plans import Method, PlanStep
+from moorings_core.clusters.store_backups.restore import restore
 from moorings_core.config import installation, load_file
-from moorings_core.operations.backups.restore import restore
-from moorings_core.terminal.plan_review import announce_host
-from moorings_core.terminal.plans import Method, PlanStep
 
 from .host_options import CONFIG, DATA
 from .options import EXISTING_FILE, with_dry_run

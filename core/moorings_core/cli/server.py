@@ -7,12 +7,12 @@ from uuid import UUID
 
 import click
 
-from moorings_core import call_log
-from moorings_core.compatibility.moved_modules import names_moved_to
-from moorings_core.log import setup_logging
-from moorings_core.restarts import code_stamp
-from moorings_core.server.main import Identity, run_server
-from moorings_core.values.names import certificate_name
+from moorings_core.base import call_log
+from moorings_core.base.compatibility.moved_modules import names_moved_to
+from moorings_core.base.log import setup_logging
+from moorings_core.base.values.names import certificate_name
+from moorings_core.clusters.restarts import code_stamp
+from moorings_core.processes.server.main import Identity, run_server
 
 from .options import EXISTING_FILE, LOG_LEVEL
 
@@ -61,4 +61,4 @@ def command(
     run_server(config_file, data, advertise, bind, Identity(str(cluster_uid or ""), names))
 
 
-__getattr__ = names_moved_to("moorings_core.server.main")
+__getattr__ = names_moved_to("moorings_core.processes.server.main")

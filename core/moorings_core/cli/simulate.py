@@ -14,8 +14,8 @@ from moorings_core.capacity.errors import BadInput
 from moorings_core.capacity.replay import Replay
 from moorings_core.capacity.trace import Trace
 from moorings_core.capacity.trace_lines import lines_of
-from moorings_core.scheduler.configuration import configuration
-from moorings_core.scheduler.profiles.profile import Profile
+from moorings_core.kubernetes.scheduler.configuration import configuration
+from moorings_core.kubernetes.scheduler.profiles.profile import Profile
 
 from .capacity_options import SCHEDULER_CONFIG, SEED, SVG
 from .options import TEXT_OUTPUT

@@ -8,13 +8,13 @@ from pathlib import Path
 
 import click
 
+from moorings_core.base.log import setup_logging
+from moorings_core.base.supervise import until_stopped
 from moorings_core.client.http import HttpClient
 from moorings_core.config import read
 from moorings_core.config.validation import validate
-from moorings_core.log import setup_logging
+from moorings_core.kubernetes.simulated_nodes.simulator import simulate
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.simulated_nodes.simulator import simulate
-from moorings_core.supervise import until_stopped
 
 from .admin_connection import with_server
 from .cluster_options import LAB_ARGUMENT, ChosenCluster

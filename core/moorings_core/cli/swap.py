@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from moorings_core.base.terminal.progress import say
+from moorings_core.base.terminal.signals import ended_by_signals
 from moorings_core.ports.losses import Waiver
-from moorings_core.terminal.progress import say
-from moorings_core.terminal.signals import ended_by_signals
 
 from .cluster_options import ChosenCluster, Verb, with_cluster
 from .option_types import Seconds, WholeSeconds
@@ -21,10 +21,10 @@ from .swap_options import PARAMETERS, WAIT, checked_seconds, parameter_patch, ti
 from .swap_storage import storage
 
 if TYPE_CHECKING:
+    from moorings_core.base.terminal.plan_review import Review
     from moorings_core.client.http import HttpClient
     from moorings_core.swaps.backend_swap import Options, Spec
     from moorings_core.swaps.choice import Choice
-    from moorings_core.terminal.plan_review import Review
 
 FORCE = click.option("--force", is_flag=True, help="the same as all --skip flags, and the --allow flags that take no value")
 RESULTS = {
@@ -190,7 +190,7 @@ command.add_command(storage)
 
 
 async def _swap(client: HttpClient, cluster: ChosenCluster, spec: Spec, review: Review, *, wait: bool) -> None:
-    from moorings_core.operations import swap_planning, swapping
+    from moorings_core.swaps import swap_planning, swapping
     from moorings_core.swaps.requests import create_swap
 
     source = await swapping.present_choice(client, spec)

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from moorings_core.base.terminal.signals import ended_by_signals
 from moorings_core.ports.losses import Waiver
-from moorings_core.terminal.signals import ended_by_signals
 
 from .cluster_options import ChosenCluster, with_cluster
 from .move_options import FORCE, KEEP, NO_WAIT, TRUST_TRACKING
@@ -15,9 +15,9 @@ from .plan_options import with_review, with_waivers
 from .swap_options import PARAMETERS, parameter_patch, timeout_option
 
 if TYPE_CHECKING:
+    from moorings_core.base.terminal.plan_review import Review
     from moorings_core.client.http import HttpClient
     from moorings_core.swaps.backend_swap import Options
-    from moorings_core.terminal.plan_review import Review
 
 
 @click.command()
@@ -38,9 +38,9 @@ def storage(storage_class: str, backend: str, cluster: ChosenCluster, review: Re
     Example: moorings swap storage local btrfs -p poolSize=20Gi
     """
     from moorings_core.config.kubeconfig_choice import labs
-    from moorings_core.operations.swap_planning import accepts_swap
-    from moorings_core.operations.volumes import class_swap
     from moorings_core.swaps.backend_swap import waiver_options
+    from moorings_core.swaps.storage import class_swap
+    from moorings_core.swaps.swap_planning import accepts_swap
 
     parameters = parameter_patch(flags["given"])
     options: Options = {"force": flags["force"], "readAll": not flags["trust_tracking"]}

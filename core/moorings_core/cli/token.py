@@ -7,11 +7,11 @@ import shlex
 
 import click
 
+from moorings_core.base.terminal.output import table
+from moorings_core.base.terminal.plans import Method, PlanStep
+from moorings_core.base.values.durations import flag_seconds, with_unit
 from moorings_core.client.http import HttpClient
-from moorings_core.operations.nodes import join_tokens
-from moorings_core.terminal.output import table
-from moorings_core.terminal.plans import Method, PlanStep
-from moorings_core.values.durations import flag_seconds, with_unit
+from moorings_core.clusters.nodes import join_tokens
 
 from .admin_connection import with_server
 from .cluster_options import LAB_ARGUMENT, ChosenCluster

@@ -7,11 +7,11 @@ import sys
 
 import click
 
-from moorings_core.command_errors import BadArgument
+from moorings_core.base.command_errors import BadArgument
+from moorings_core.base.terminal.plan_review import announce_host
+from moorings_core.clusters.uninstall import installed
+from moorings_core.clusters.uninstall.stages import Uninstallation
 from moorings_core.config.installation import Flags
-from moorings_core.operations.uninstall import installed
-from moorings_core.operations.uninstall.stages import Uninstallation
-from moorings_core.terminal.plan_review import announce_host
 
 from .options import with_dry_run
 

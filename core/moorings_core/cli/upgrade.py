@@ -7,7 +7,7 @@ from pathlib import Path
 
 import click
 
-from moorings_core.operations.status.upgrade_plan import upgrade_plan
+from moorings_core.clusters.upgrades.upgrade_plan import upgrade_plan
 
 from .admin_connection import with_server
 from .cluster import report

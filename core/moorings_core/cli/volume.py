@@ -52,7 +52,7 @@ def move(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, outp
 
     Example: moorings volume move data-db-0 --class fast
     """
-    from moorings_core.operations.volumes import verbs
+    from moorings_core.volumes.commands import verbs
 
     spec = given(storageClassName=options["storage_class"], size=options["size"], accessModes=list(options["modes"]))
     spec |= given(nodeName=options["node"], zone=options["zone"]) | _common(options)
@@ -78,7 +78,7 @@ def back(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, outp
 
     Example: moorings volume back data-db-0
     """
-    from moorings_core.operations.volumes import verbs
+    from moorings_core.volumes.commands import verbs
 
     spec = given(discardChanges=options["discard"]) | _common(options)
     preview = cluster.announce(dry_run=dry_run, output=output)
@@ -95,7 +95,7 @@ def moves(cluster: ChosenCluster, namespace: str, output: str) -> None:
 
     Example: moorings volume moves -n shop
     """
-    from moorings_core.operations.volumes import verbs
+    from moorings_core.volumes.commands import verbs
 
     cluster.run(lambda client: verbs.show(client, namespace, output))
 
@@ -111,7 +111,7 @@ def cancel(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, ou
 
     Example: moorings volume cancel data-db-0
     """
-    from moorings_core.operations.volumes import verbs
+    from moorings_core.volumes.commands import verbs
 
     preview = cluster.announce(dry_run=dry_run, output=output)
     cluster.run(lambda client: verbs.cancel(client, claim_key(claim, namespace), dry_run=dry_run, timeout=timeout, preview=preview))
@@ -145,7 +145,7 @@ def forget(
 
     Example: moorings volume forget data-db-0
     """
-    from moorings_core.operations.volumes import forgetting
+    from moorings_core.swaps.storage import forgetting
 
     if every == (claim is not None):
         raise click.UsageError("name one claim, or give --all")

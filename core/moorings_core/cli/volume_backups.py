@@ -50,7 +50,7 @@ def backup(claims: list[str], cluster: ChosenCluster, namespace: str, wait: bool
 
     Example: moorings volume backup -n shop --all --to s3://bucket/shop
     """
-    from moorings_core.operations.volumes import backups
+    from moorings_core.volumes.commands import backups
 
     keep = given(**{period: options[f"keep_{period}"] for period in PERIODS})
     if options["schedule"] is None and (keep or options["time_zone"]):
@@ -75,7 +75,7 @@ def list_backups(cluster: ChosenCluster, namespace: str, claim: str, node: str, 
 
     Example: moorings volume backups --from s3://bucket/db --password-file db.password
     """
-    from moorings_core.operations.volumes import backup_listing
+    from moorings_core.volumes.commands import backup_listing
 
     source = backup_listing.Source(claim_key("any", namespace).namespace, options["address"], node)
     cluster.run(lambda client: backup_listing.show(client, source, claim, output))
@@ -107,7 +107,7 @@ def restore(backup_id: str, cluster: ChosenCluster, namespace: str, wait: bool, 
 
     Example: moorings volume restore -n shop --latest
     """
-    from moorings_core.operations.volumes import backup_listing, restores
+    from moorings_core.volumes.commands import backup_listing, restores
 
     if bool(backup_id) == options["latest"]:
         raise click.UsageError("give either the ID of a backup or a set, or --latest")
@@ -138,7 +138,7 @@ def delete_backup(backup_id: str, cluster: ChosenCluster, namespace: str, node: 
 
     Example: moorings volume delete-backup 3fa1c2d9
     """
-    from moorings_core.operations.volumes import backup_listing
+    from moorings_core.volumes.commands import backup_listing
 
     source = backup_listing.Source(claim_key("any", namespace).namespace, options["address"], node)
     preview = cluster.announce(dry_run=dry_run, output=output)
@@ -158,7 +158,7 @@ def verify(backup_id: str, cluster: ChosenCluster, namespace: str, sample: int, 
 
     Example: moorings volume verify -n shop --sample 10
     """
-    from moorings_core.operations.volumes import backup_listing
+    from moorings_core.volumes.commands import backup_listing
 
     if backup_id and sample != 100:
         raise click.UsageError("--sample applies to whole repositories: leave it or the ID out")

@@ -24,8 +24,8 @@ def valid_size(context: click.Context, parameter: click.Parameter, text: str | N
 
 def claim_key(claim: str, namespace: str) -> Key:
     """Return a claim as kubectl would take it. Raises UsageError."""
+    from moorings_core.base.values import names
     from moorings_core.ports.objects import Key
-    from moorings_core.values import names
 
     claim = re.sub(r"^(pvc|persistentvolumeclaims?)/", "", claim)
     if wrong := names.subdomain(claim) or names.label(namespace):

@@ -26,14 +26,14 @@ def scan(root: Path | None, data: Path | None, credentials: Path | None, output:
 
     Example: moorings volume scan -o yaml
     """
+    from moorings_core.base.pki.node_credentials import NodeCredentials
+    from moorings_core.base.terminal.output import show
+    from moorings_core.base.terminal.progress import say
+    from moorings_core.client.admin_client import with_client
+    from moorings_core.clusters.install.install_checks import AGENT_ROOT
+    from moorings_core.clusters.volume_scan import scan as scanning
     from moorings_core.config import installation
-    from moorings_core.operations.admin_client import with_client
-    from moorings_core.operations.install.install_checks import AGENT_ROOT
-    from moorings_core.operations.volume_scan import scan as scanning
-    from moorings_core.pki.node_credentials import NodeCredentials
     from moorings_core.ports.errors import MooringsError
-    from moorings_core.terminal.output import show
-    from moorings_core.terminal.progress import say
 
     if os.geteuid():
         raise MooringsError("only root can ask the storage drivers: run it with sudo")

@@ -11,12 +11,12 @@ from pathlib import Path
 
 import click
 
+from moorings_core.base.limits import MAX_PLANNED_PODS
 from moorings_core.capacity import manifests, profiles, snapshot, what_if_report
 from moorings_core.capacity.scenario import Answer, Scenario, answer
 from moorings_core.capacity.served_kinds import require_served
 from moorings_core.client.http import HttpClient
-from moorings_core.limits import MAX_PLANNED_PODS
-from moorings_core.scheduler.offline import OfflineScheduler
+from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
 
 from .capacity_options import SCHEDULER_CONFIG, SEED, SVG
 from .cluster_options import LAB_ARGUMENT, ChosenCluster, Default, choosing_cluster

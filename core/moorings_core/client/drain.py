@@ -11,9 +11,9 @@ from collections.abc import AsyncIterator, Callable, Collection, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 
-from moorings_core.component_helpers.node_removal import MIRROR as MIRROR
-from moorings_core.component_helpers.node_removal import Placement, is_evictable, pinned_values
-from moorings_core.component_helpers.workload_health import owner_of
+from moorings_core.base.component_helpers.node_removal import MIRROR as MIRROR
+from moorings_core.base.component_helpers.node_removal import Placement, is_evictable, pinned_values
+from moorings_core.base.component_helpers.workload_health import owner_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Conflict, Forbidden, MooringsError, NotFound, TooManyRequests
 from moorings_core.ports.losses import Loss, Waiver

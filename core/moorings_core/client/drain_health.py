@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from contextlib import suppress
 
-from moorings_core.component_helpers.workload_health import Baseline
+from moorings_core.base.component_helpers.workload_health import Baseline
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Key, annotation_of

@@ -16,8 +16,8 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Literal
 
-from moorings_core.bounded_cache import BoundedCache
-from moorings_core.log import get_logger
+from moorings_core.base.bounded_cache import BoundedCache
+from moorings_core.base.log import get_logger
 from moorings_core.ports.client import Client, Create
 from moorings_core.ports.errors import ApiError, Forbidden, NotFound
 from moorings_core.ports.objects import Object

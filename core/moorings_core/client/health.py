@@ -8,9 +8,9 @@ from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
-from moorings_core.component_helpers import workload_health
-from moorings_core.component_helpers.conditions import is_ready
-from moorings_core.component_helpers.workload_health import Baseline, Reading
+from moorings_core.base.component_helpers import workload_health
+from moorings_core.base.component_helpers.conditions import is_ready
+from moorings_core.base.component_helpers.workload_health import Baseline, Reading
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Forbidden, MooringsError
 from moorings_core.ports.losses import Waiver, enumeration

@@ -20,7 +20,7 @@ from urllib.parse import quote, urlencode, urlsplit
 
 import orjson
 
-from moorings_core.limits import MAX_RESPONSE_BYTES
+from moorings_core.base.limits import MAX_RESPONSE_BYTES
 from moorings_core.ports.client import (
     ClientOptions,
     Create,

@@ -14,10 +14,10 @@ from h2.exceptions import ProtocolError
 from h2.settings import SettingCodes
 from hyperframe.frame import DataFrame, GoAwayFrame, HeadersFrame, WindowUpdateFrame
 
-from moorings_core.http.http2.bounded import RawFrame
-from moorings_core.http.http2.endpoint import REASON_LENGTH, Http2Endpoint, reason_of
-from moorings_core.http.http2.fields import Field, decoded
-from moorings_core.limits import MAX_HTTP2_STREAMS
+from moorings_core.base.http.http2.bounded import RawFrame
+from moorings_core.base.http.http2.endpoint import REASON_LENGTH, Http2Endpoint, reason_of
+from moorings_core.base.http.http2.fields import Field, decoded
+from moorings_core.base.limits import MAX_HTTP2_STREAMS
 
 from .transport import BaseResponse, ConnectionBroken
 

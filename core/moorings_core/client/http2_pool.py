@@ -11,8 +11,8 @@ import ssl
 from collections.abc import Mapping
 from typing import cast
 
-from moorings_core.http.http2.fields import Field, size_of
-from moorings_core.limits import MAX_HTTP2_HEADER_BYTES
+from moorings_core.base.http.http2.fields import Field, size_of
+from moorings_core.base.limits import MAX_HTTP2_HEADER_BYTES
 
 from . import transport
 from .http2_connection import Http2Connection, Stream, Unprocessed

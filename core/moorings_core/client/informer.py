@@ -18,12 +18,12 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from types import MappingProxyType
 from typing import Any
 
-from moorings_core.backoff import Backoff
-from moorings_core.log import get_logger
+from moorings_core.base.backoff import Backoff
+from moorings_core.base.log import get_logger
+from moorings_core.base.time_slice import TimeSlice
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Expired, Gone, ServiceUnavailable
 from moorings_core.ports.objects import Key, Object, Resource, key_of
-from moorings_core.time_slice import TimeSlice
 
 Handler = Callable[[Object | None, Object | None], None]
 """Called as handler(old, new): (None, new) for an addition, (old, new) for a change, (old, None) for a removal."""

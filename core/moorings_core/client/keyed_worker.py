@@ -11,8 +11,8 @@ from collections.abc import Awaitable, Callable, Hashable
 from functools import partial
 from typing import Generic, TypeVar
 
-from moorings_core.backoff import Backoff
-from moorings_core.log import get_logger
+from moorings_core.base.backoff import Backoff
+from moorings_core.base.log import get_logger
 
 K = TypeVar("K", bound=Hashable)
 log = get_logger(__name__)

@@ -14,11 +14,11 @@ from typing import Any
 
 import yaml
 
+from moorings_core.base.text_files import UnreadableText, pem
 from moorings_core.config import ConfigError
 from moorings_core.config.yaml_documents import read
 from moorings_core.kernel.anonymous_files import anonymous_file
 from moorings_core.ports.errors import MooringsError
-from moorings_core.text_files import UnreadableText, pem
 
 IN_POD = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 

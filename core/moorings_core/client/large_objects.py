@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import ParamSpec, TypeVar
 
-from moorings_core.limits import LARGE_CACHED_BYTES
+from moorings_core.base.limits import LARGE_CACHED_BYTES
 from moorings_core.ports.objects import Object
 
 P = ParamSpec("P")

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable
 
-from moorings_core.component_helpers.conditions import is_ready
-from moorings_core.component_helpers.workload_health import owner_of
+from moorings_core.base.component_helpers.conditions import is_ready
+from moorings_core.base.component_helpers.workload_health import owner_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object, condition_status, is_deleting, key_of, name_of, uid_of
 

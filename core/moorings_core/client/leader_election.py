@@ -11,7 +11,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime
 
-from moorings_core.log import get_logger
+from moorings_core.base.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, NotFound, reason_of
 from moorings_core.ports.objects import Object

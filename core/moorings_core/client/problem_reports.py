@@ -6,8 +6,8 @@ import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from datetime import UTC, datetime
 
-from moorings_core import problems
-from moorings_core.log import RepeatFilter, get_logger
+from moorings_core.base import problems
+from moorings_core.base.log import RepeatFilter, get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object, condition_of

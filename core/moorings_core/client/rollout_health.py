@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 from contextlib import suppress
 
-from moorings_core.component_helpers.workload_health import Baseline
+from moorings_core.base.component_helpers.workload_health import Baseline
+from moorings_core.base.limits import MAX_HEALTH_READINGS
 from moorings_core.config.cluster_map import NAMESPACE
-from moorings_core.limits import MAX_HEALTH_READINGS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, Forbidden, NotFound
 from moorings_core.ports.losses import Waiver

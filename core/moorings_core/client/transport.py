@@ -17,7 +17,7 @@ from typing import NamedTuple, Protocol
 
 import httptools
 
-from moorings_core.limits import MAX_RESPONSE_BYTES
+from moorings_core.base.limits import MAX_RESPONSE_BYTES
 
 CONNECT_TIMEOUT = 10.0
 MAX_HEAD_BYTES = 256 * 1024

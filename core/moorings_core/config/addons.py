@@ -6,10 +6,10 @@ import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Literal, NamedTuple
 
+from moorings_core.base.supervise import Run
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.server import ServerContext
-from moorings_core.supervise import Run
 
 from .backends import create, load
 

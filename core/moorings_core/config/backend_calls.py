@@ -8,9 +8,9 @@ from contextlib import suppress
 from functools import partial
 from typing import Any, TypeVar
 
+from moorings_core.base.log import get_logger
+from moorings_core.base.threads import in_thread
 from moorings_core.config.backends import BrokenBackend, load
-from moorings_core.log import get_logger
-from moorings_core.threads import in_thread
 
 log = get_logger(__name__)
 STOP_SECONDS = 60.0

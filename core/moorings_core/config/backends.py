@@ -6,8 +6,8 @@ import functools
 from collections.abc import Awaitable, Mapping
 from typing import TYPE_CHECKING, Any, Literal, overload
 
-from moorings_core.compatibility.backends import adapt
-from moorings_core.entry_points import EntryPoint, entry_points
+from moorings_core.base.compatibility.backends import adapt
+from moorings_core.base.entry_points import EntryPoint, entry_points
 from moorings_core.ports.backend import Backend, Component, Preflight
 from moorings_core.ports.errors import MooringsError, reason_of
 from moorings_core.ports.node import NodeContext

@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 
 import yaml
 
+from moorings_core.base.values.quantity import to_int
 from moorings_core.ports.cluster import (
     FAST,
     OPEN,
@@ -38,7 +39,6 @@ from moorings_core.ports.cluster import (
 )
 from moorings_core.ports.feature_gates import FEATURE_GATES
 from moorings_core.ports.simulation import SimulatedGroup
-from moorings_core.values.quantity import to_int
 
 from . import (
     dns_names,
@@ -402,7 +402,7 @@ def _scheduler(cursor: Cursor) -> str | dict[str, Any]:
 
 
 def _certificate_name(cursor: Cursor) -> str:
-    from moorings_core.values.names import certificate_name
+    from moorings_core.base.values.names import certificate_name
 
     try:
         return certificate_name(text(cursor))

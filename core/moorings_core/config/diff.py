@@ -8,9 +8,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from fractions import Fraction
 from typing import Any, NamedTuple
 
+from moorings_core.base.values.quantity import render
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.topology import LabRouter, LabSwitch, TopologyConfig
-from moorings_core.values.quantity import render
 
 from . import published_ports
 from .passwords import FIELD as PASSWORD

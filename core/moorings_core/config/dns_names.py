@@ -7,7 +7,7 @@ import re
 from collections.abc import Mapping
 from typing import TypeVar
 
-from moorings_core.limits import (
+from moorings_core.base.limits import (
     MAX_DNS_ADDRESSES,
     MAX_DNS_ALIASES,
     MAX_DNS_NAME_BYTES,
@@ -15,8 +15,8 @@ from moorings_core.limits import (
     MAX_DNS_STUB_DOMAINS,
     MAX_DNS_STUB_SERVERS,
 )
+from moorings_core.base.values.dns_patterns import MAX_NAME, WILDCARD, best_match, is_within, rewritten
 from moorings_core.ports.cluster import DnsConfig
-from moorings_core.values.dns_patterns import MAX_NAME, WILDCARD, best_match, is_within, rewritten
 
 from .errors import ConfigError, combine_errors
 from .yaml_reader import Cursor, Parser, address, list_of, schema_of, server_address, text, with_schema

@@ -8,8 +8,8 @@ from collections.abc import Callable, Collection
 from dataclasses import replace
 from typing import TypeVar
 
+from moorings_core.base.values.quantity import to_int
 from moorings_core.ports.cluster import KubeletConfig, OvercommitConfig, ShutdownGroup
-from moorings_core.values.quantity import to_int
 
 from .yaml_reader import Cursor, Parser, boolean, duration, integer, interval, list_of, record, schema_of, suggest, text, with_schema
 

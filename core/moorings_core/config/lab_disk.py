@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from moorings_core.values.quantity import to_int
+from moorings_core.base.values.quantity import to_int
 
 MIN_SIZE = 128 << 20
 """Room for the journal, the base images and the store"""

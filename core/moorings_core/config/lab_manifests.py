@@ -10,7 +10,7 @@ from pathlib import Path
 
 import yaml
 
-from moorings_core.limits import MAX_LAB_IMAGES, MAX_LAB_MANIFESTS
+from moorings_core.base.limits import MAX_LAB_IMAGES, MAX_LAB_MANIFESTS
 
 from .yaml_reader import Cursor, list_of, parse_document, schema_of, text, with_schema
 

@@ -9,7 +9,7 @@ from dataclasses import replace
 from ipaddress import ip_network
 from typing import Any, NamedTuple, TypeVar
 
-from moorings_core import limits
+from moorings_core.base import limits
 from moorings_core.ports.cluster import LabConfig, LabNode
 from moorings_core.ports.links import LinkProperties
 from moorings_core.ports.topology import MAIN_SWITCH, LabLink, LabRouter, LabSwitch, TopologyConfig

@@ -6,8 +6,8 @@ import re
 from collections.abc import Callable
 from typing import Any
 
+from moorings_core.base.values.durations import seconds_of
 from moorings_core.ports.links import RATE_UNITS, LinkProperties
-from moorings_core.values.durations import seconds_of
 
 from .yaml_reader import Cursor, Parser, integer, record, schema_of, with_schema
 

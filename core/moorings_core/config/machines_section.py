@@ -6,8 +6,8 @@ import re
 from collections.abc import Mapping
 from typing import Any, TypeVar
 
+from moorings_core.base.values import names
 from moorings_core.ports.machines import NODE, SERVER, HostConfig, MachinesConfig, PoolConfig, SshConfig
-from moorings_core.values import names
 
 from . import simulation_section
 from .yaml_reader import (

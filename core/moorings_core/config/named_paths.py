@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from moorings_core import programs
+from moorings_core.base import programs
 
 MOUNTER = "MOORINGS_MACHINE_MOUNTER"
 """The variable with the Python module that mounts a path"""

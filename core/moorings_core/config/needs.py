@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.needs import Need
 

@@ -10,10 +10,10 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from moorings_core.base.suggestions import nearest
+from moorings_core.base.values.quantity import to_int
 from moorings_core.ports.parameters import Check, Parameter
 from moorings_core.ports.shapes import Anything, Flag, ListOf, Record, Shape, Size, Text, Whole, Words
-from moorings_core.suggestions import nearest
-from moorings_core.values.quantity import to_int
 
 TRUE_OR_FALSE, AMOUNT, PATH, RANGES = "true or false", "amount such as 2Gi", "path", "list of ranges"
 TEXT = Text(converts=(int, float))

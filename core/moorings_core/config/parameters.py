@@ -9,10 +9,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from operator import attrgetter
 from typing import Any, NamedTuple
 
+from moorings_core.base.suggestions import nearest
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig, StorageConfig
 from moorings_core.ports.parameters import Capability, Declaration, Parameter
 from moorings_core.ports.shapes import Shape
-from moorings_core.suggestions import nearest
 
 from .backends import BrokenBackend, installed, registered
 from .parameter_types import shape_of

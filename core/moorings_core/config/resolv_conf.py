@@ -6,7 +6,7 @@ import ipaddress
 from collections.abc import Collection, Sequence
 from pathlib import Path
 
-from moorings_core.log import get_logger
+from moorings_core.base.log import get_logger
 
 log = get_logger(__name__)
 Upstream = tuple[str, int]

@@ -10,8 +10,8 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from itertools import pairwise
 from typing import Any, TypeVar
 
+from moorings_core.base.values.durations import seconds_of
 from moorings_core.ports.objects import Object
-from moorings_core.values.durations import seconds_of
 
 from .yaml_reader import Cursor, Parser, any_text, boolean, choice, integer, list_of, record, suggest, text
 

@@ -7,8 +7,8 @@ from dataclasses import replace
 
 import yaml
 
+from moorings_core.base.values.sizes import parse_bytes
 from moorings_core.ports.shapes import Anything, Either, Flag, ListOf, Number, Record, Shape, Size, Text, Whole, Words
-from moorings_core.values.sizes import parse_bytes
 
 from . import parameter_types, parameters, yaml_nodes
 from .errors import ConfigError

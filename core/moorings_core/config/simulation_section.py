@@ -6,9 +6,9 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
+from moorings_core.base.values import names
+from moorings_core.base.values.quantity import to_int
 from moorings_core.ports.simulation import SIMULATED, Outage, PodRule, SimulatedGroup, SimulationConfig, Span
-from moorings_core.values import names
-from moorings_core.values.quantity import to_int
 
 from .yaml_reader import (
     Cursor,

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator
 from ipaddress import ip_network
 
-from moorings_core import limits
+from moorings_core.base import limits
 from moorings_core.ports.cluster import ClusterConfig, LabNode
 from moorings_core.ports.topology import MACHINE, MAIN_SWITCH, NODES_ASN, TopologyConfig
 

@@ -12,14 +12,14 @@ from ipaddress import IPv4Network, IPv6Network
 from pathlib import Path
 from typing import NamedTuple
 
+from moorings_core.base.suggestions import nearest
+from moorings_core.base.text_files import pem
+from moorings_core.base.values import names
+from moorings_core.base.values.quantity import to_int
 from moorings_core.ports import buckets
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.cluster import BackupsConfig, ClusterConfig
 from moorings_core.ports.errors import MooringsError
-from moorings_core.suggestions import nearest
-from moorings_core.text_files import pem
-from moorings_core.values import names
-from moorings_core.values.quantity import to_int
 
 from . import audit_policy, cidr_checks, machines_checks, parameters, value_checks
 from .backends import check, installed

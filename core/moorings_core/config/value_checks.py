@@ -10,8 +10,8 @@ import math
 import re
 from collections.abc import Iterator
 
+from moorings_core.base.suggestions import nearest
 from moorings_core.ports.cluster import ClusterConfig, EncryptionConfig
-from moorings_core.suggestions import nearest
 
 from . import parameters, shape_checks
 from .cluster_file import parse
@@ -114,7 +114,7 @@ def _resource_problem(name: str) -> str:
 
 @functools.cache
 def _built_in_resources() -> list[str]:
-    from moorings_core.scheme.facts import facts  # here: few files name resources
+    from moorings_core.base.scheme.facts import facts  # here: few files name resources
 
     resources = [*facts()["resources"], *(resource for gate in facts()["gates"].values() for resource in gate.get("resources", ()))]
     return [f"{resource['plural']}.{resource['group']}".rstrip(".") for resource in resources]

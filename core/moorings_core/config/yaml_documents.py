@@ -16,7 +16,7 @@ from pathlib import Path
 
 import yaml
 
-from moorings_core import text_files
+from moorings_core.base import text_files
 
 from .errors import ConfigError, not_yaml
 from .yaml_nodes import MAX_FILE_BYTES, Composer, distinct

@@ -14,8 +14,8 @@ from typing import Any, TypeVar
 
 import yaml
 
-from moorings_core.suggestions import nearest
-from moorings_core.values.durations import seconds_of
+from moorings_core.base.suggestions import nearest
+from moorings_core.base.values.durations import seconds_of
 
 from . import yaml_nodes
 from .errors import NO_SPACE, ConfigError, combine_errors, not_yaml

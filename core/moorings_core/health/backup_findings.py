@@ -7,12 +7,12 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime
 
-from moorings_core.component_helpers.volume_backups import FAILED, is_finished, repository_key
-from moorings_core.component_helpers.volume_marks import awaits_data
-from moorings_core.controllers.volumes.backups.schedules import overdue_message, overdue_time
-from moorings_core.monitoring.health_topics import Topic
+from moorings_core.base.component_helpers.volume_marks import awaits_data
+from moorings_core.base.monitoring.health_topics import Topic
 from moorings_core.ports.findings import Finding
 from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.volumes.controllers.backups.schedules import overdue_message, overdue_time
+from moorings_core.volumes.volume_backups import FAILED, is_finished, repository_key
 
 from .snapshot import Snapshot
 

@@ -7,13 +7,13 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 
-from moorings_core import release
-from moorings_core.api.identity_lease import address_of, is_live, live_servers, status_of
+from moorings_core.base import release
+from moorings_core.base.monitoring.health_topics import Topic, topic_of
+from moorings_core.base.pki.trust_bundle import RETIRE, TRUST, TrustBundle
+from moorings_core.base.pki.validity import WARNING
 from moorings_core.client.problem_reports import node_problems
 from moorings_core.config import cloud_choice, cluster_map, value_checks
-from moorings_core.monitoring.health_topics import Topic, topic_of
-from moorings_core.pki.trust_bundle import RETIRE, TRUST, TrustBundle
-from moorings_core.pki.validity import WARNING
+from moorings_core.kubernetes.api.identity_lease import address_of, is_live, live_servers, status_of
 from moorings_core.ports.cloud import PENDING_REASON, ready_condition
 from moorings_core.ports.cluster import BackupsConfig
 from moorings_core.ports.findings import Finding

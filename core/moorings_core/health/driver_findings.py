@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from moorings_core.controllers.volumes.pv_claim_binder import PROVISIONER
+from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import PROVISIONER
 from moorings_core.ports.findings import Finding
 from moorings_core.ports.objects import Object, annotation_of, condition_of, key_of, uid_of
 

@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterator
 from prometheus_client.core import GaugeMetricFamily
 from prometheus_client.registry import Collector
 
-from moorings_core.log import RepeatFilter, get_logger
-from moorings_core.monitoring.health_topics import Topic, problem_counts
+from moorings_core.base.log import RepeatFilter, get_logger
+from moorings_core.base.monitoring.health_topics import Topic, problem_counts
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import reason_of
 

@@ -7,14 +7,14 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import chain
 
-from moorings_core import release
-from moorings_core.api.identity_lease import status_of
+from moorings_core.base import release
+from moorings_core.base.time_slice import TimeSlice
 from moorings_core.client import resources
 from moorings_core.client.paging import pages_of
+from moorings_core.kubernetes.api.identity_lease import status_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object, Resource
-from moorings_core.time_slice import TimeSlice
 
 from .cluster_findings import version_of
 from .driver_findings import Waiting, waiting_objects

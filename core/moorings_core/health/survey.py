@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import lru_cache
 
+from moorings_core.base.scheme.selectors import parse_labels
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config import cluster_map
 from moorings_core.config.cluster_file import with_lab
@@ -19,7 +20,6 @@ from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.findings import Finding
 from moorings_core.ports.objects import Object, annotation_of, labels_of
 from moorings_core.ports.simulation import REAL_NODES
-from moorings_core.scheme.selectors import parse_labels
 from moorings_core.swaps.choice import config_of
 from moorings_core.swaps.store.steps import IN_USE
 

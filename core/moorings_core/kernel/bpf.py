@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
-from moorings_core import file_lock
+from moorings_core.base import file_lock
 from moorings_core.ports.errors import MooringsError
 
 from .mounts import mount, mount_table

@@ -13,7 +13,7 @@ import struct
 from contextlib import suppress
 from pathlib import Path
 
-from moorings_core.polling import Attempts
+from moorings_core.base.polling import Attempts
 
 from . import block_devices, filesystems, mounts
 

@@ -11,8 +11,8 @@ import struct
 from collections.abc import Sequence
 from pathlib import Path
 
-from moorings_core import programs
-from moorings_core.log import get_logger
+from moorings_core.base import programs
+from moorings_core.base.log import get_logger
 
 from . import block_devices, filesystems
 from .open_file_limit import with_initial_limit

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from moorings_core import programs
+from moorings_core.base import programs
 
 from . import sysctl
 from .namespaces import enter

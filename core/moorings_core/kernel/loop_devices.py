@@ -16,7 +16,7 @@ from functools import partial
 from itertools import islice
 from pathlib import Path
 
-from moorings_core.polling import Attempts
+from moorings_core.base.polling import Attempts
 
 from . import block_devices, filesystems
 

@@ -11,7 +11,7 @@ import resource
 import shutil
 from collections.abc import Sequence
 
-from moorings_core.log import get_logger
+from moorings_core.base.log import get_logger
 
 from .oom_score import without_oom_protection
 

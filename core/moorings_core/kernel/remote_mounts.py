@@ -13,7 +13,7 @@ import tempfile
 from collections.abc import Sequence
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core.base import programs
 
 from . import mounts
 from .open_file_limit import with_initial_limit

@@ -11,6 +11,7 @@ from collections.abc import Hashable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 
+from moorings_core.base.supervise import ChangingComponents, Run, run_all
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
@@ -19,7 +20,6 @@ from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict, NotFound
 from moorings_core.ports.objects import Object, finalizers_of, is_deleting, uid_of
-from moorings_core.supervise import ChangingComponents, Run, run_all
 
 from . import passwords, stored_file
 from .backend_swap import Phase, phase_of, status_of

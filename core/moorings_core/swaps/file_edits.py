@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import asyncio
 
-from moorings_core import problems
+from moorings_core.base import problems
+from moorings_core.base.command_errors import SwapTimeout
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import BACKEND_SWAPS, CONFIG_MAPS
-from moorings_core.command_errors import SwapTimeout
 from moorings_core.config import ConfigError
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.ports.client import Client

@@ -16,18 +16,18 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Self, TypeVar
 
-from moorings_core.backoff import Backoff
+from moorings_core.base.backoff import Backoff
+from moorings_core.base.log import get_logger
+from moorings_core.base.supervise import until
 from moorings_core.client.cluster_file_informer import cluster_file_informer
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.resources import NODES
 from moorings_core.config import ConfigError
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
-from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object
-from moorings_core.supervise import until
 
 from . import passwords
 from .choice import Choice, Section, config_of

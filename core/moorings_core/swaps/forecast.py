@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import AsyncIterator, Sequence
 from functools import partial
 
+from moorings_core.base.component_helpers import egress_addresses
+from moorings_core.base.component_helpers.node_conditions import is_ready
+from moorings_core.base.component_helpers.node_removal import Placement
 from moorings_core.client import resources
 from moorings_core.client.cloud_view import ingress_of
 from moorings_core.client.paging import all_of
-from moorings_core.component_helpers import egress_addresses
-from moorings_core.component_helpers.node_conditions import is_ready
-from moorings_core.component_helpers.node_removal import Placement
 from moorings_core.config.backend_calls import call_backend
 from moorings_core.config.parameters import capabilities, declaration, is_routed_outside
 from moorings_core.ports.backend import EXTERNAL_NAMES

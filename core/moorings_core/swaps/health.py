@@ -5,9 +5,9 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 
+from moorings_core.base.component_helpers.workload_health import ADDRESS, Baseline
+from moorings_core.base.limits import MAX_HEALTH_READINGS
 from moorings_core.client.health import LEAST_SECONDS, SETTLE_SECONDS, SKIP_ADVICE, Unhealthy, await_health, survey
-from moorings_core.component_helpers.workload_health import ADDRESS, Baseline
-from moorings_core.limits import MAX_HEALTH_READINGS
 from moorings_core.ports.losses import Loss, LossKind, Waiver
 
 from .run import SwapRun

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 from heapq import nsmallest
 
-from moorings_core.component_helpers.node_conditions import is_ready
+from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.ports.objects import Object, condition_status
 
 from .directives import Directive, Report, Stage, follows_directives, report_of

@@ -8,12 +8,12 @@ from collections.abc import Collection, Mapping
 from typing import NoReturn, Protocol
 from weakref import WeakSet
 
-from moorings_core import problems
-from moorings_core.backoff import Backoff
+from moorings_core.base import problems
+from moorings_core.base.backoff import Backoff
+from moorings_core.base.log import get_logger
+from moorings_core.base.supervise import STABLE_SECONDS
 from moorings_core.config.backend_calls import STOP_SECONDS, await_end
-from moorings_core.log import get_logger
 from moorings_core.ports.errors import first_cause, reason_of
-from moorings_core.supervise import STABLE_SECONDS
 
 from .follower import Assignment, SwapFollower
 

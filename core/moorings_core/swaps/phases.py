@@ -9,7 +9,9 @@ from contextlib import suppress
 from functools import partial
 from typing import NamedTuple
 
-from moorings_core.api.config_passwords import write_passwords
+from moorings_core.base.limits import MAX_LOSS_OBJECTS, MAX_SWAP_CHOICE_BYTES
+from moorings_core.base.log import get_logger
+from moorings_core.base.supervise import in_own_task, until
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
@@ -20,11 +22,9 @@ from moorings_core.config.cluster_file import parse
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.config.validation import added_errors
 from moorings_core.config.yaml_reader import parse_document
-from moorings_core.limits import MAX_LOSS_OBJECTS, MAX_SWAP_CHOICE_BYTES
-from moorings_core.log import get_logger
+from moorings_core.kubernetes.api.config_passwords import write_passwords
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound, first_cause, reason_of
 from moorings_core.ports.simulation import REAL_NODES
-from moorings_core.supervise import in_own_task, until
 
 from . import health, passwords, stored_file
 from .backend_swap import CANCELLED, STEP_FAILED, TIMED_OUT, Phase, Status, SwapFailed, section_of, target_of

@@ -6,8 +6,8 @@ import asyncio
 import socket
 from collections.abc import Awaitable, Callable
 
-from moorings_core.backoff import Backoff
-from moorings_core.polling import Attempts
+from moorings_core.base.backoff import Backoff
+from moorings_core.base.polling import Attempts
 from moorings_core.ports.errors import MooringsError
 
 PROBE_SECONDS = 15.0

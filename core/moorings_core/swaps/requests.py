@@ -8,9 +8,9 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 
+from moorings_core.base.command_errors import SwapTimeout
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import BACKEND_SWAPS
-from moorings_core.command_errors import SwapTimeout
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
 from moorings_core.ports.objects import Object, is_deleting, name_of, uid_of
@@ -43,7 +43,7 @@ async def create_swap(client: Client, spec: Spec) -> Object:
     name = f"{spec['port']}-{secrets.token_hex(4)}"
     keys = passwords.keyed(name, "target", own_passwords)
     if keys:
-        from moorings_core.api.config_passwords import write_passwords
+        from moorings_core.kubernetes.api.config_passwords import write_passwords
 
         await write_passwords(client, keys)
         spec = spec | {"parameters": shown.parameters}

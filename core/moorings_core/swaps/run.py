@@ -9,10 +9,10 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
 
-from moorings_core.api.config_passwords import write_passwords
 from moorings_core.client.informer import Informer
 from moorings_core.config import load_text
 from moorings_core.config.passwords import extract_passwords
+from moorings_core.kubernetes.api.config_passwords import write_passwords
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object
 

@@ -14,7 +14,7 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from errno import ENOENT
 
-from moorings_core.log import get_logger
+from moorings_core.base.log import get_logger
 from moorings_csi.errors import FailedPrecondition
 from moorings_csi.failpoints import failpoint
 

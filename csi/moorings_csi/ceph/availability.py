@@ -12,8 +12,8 @@ from errno import ENOENT
 from functools import partial
 from urllib.parse import urlsplit
 
-from moorings_core.monitoring.problem_watch import watch
-from moorings_core.threads import in_thread
+from moorings_core.base.monitoring.problem_watch import watch
+from moorings_core.base.threads import in_thread
 from moorings_csi.errors import InvalidRequest, StorageError
 
 from .credentials import Credentials

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.kernel import filesystems
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.needs import Need

@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import quote
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.kernel import filesystems, mounts, remote_mounts
 from moorings_csi.errors import FailedPrecondition, NoSuchVolume, PoolFull, Unavailable
 

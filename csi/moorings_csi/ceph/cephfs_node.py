@@ -5,8 +5,8 @@ from __future__ import annotations
 from functools import partial
 from pathlib import Path
 
-from moorings_core.protos import csi_pb2 as csi
-from moorings_core.threads import in_thread
+from moorings_core.base.protos import csi_pb2 as csi
+from moorings_core.base.threads import in_thread
 
 from .cephfs_mounts import Filesystem
 from .controller import volume_id

@@ -15,7 +15,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.kernel.anonymous_files import anonymous_file
 from moorings_core.kernel.open_file_limit import with_initial_limit
 from moorings_csi.errors import FailedPrecondition, PoolFull, StorageError, Unavailable

@@ -6,7 +6,7 @@ import json
 from collections.abc import Sequence
 from functools import partial
 
-from moorings_core.protos import csi_pb2 as csi
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_csi import capabilities, inventory, mkfs
 from moorings_csi.disks import luks_volumes, volume_request
 from moorings_csi.disks.operations import Operations, storage_call

@@ -19,7 +19,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from moorings_core import atomic_files, programs
+from moorings_core.base import atomic_files, programs
 from moorings_core.kernel.parent_death_signal import tied
 from moorings_csi.errors import NameTaken, NoSuchVolume, StorageError
 from moorings_csi.failpoints import failpoint

@@ -12,12 +12,12 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from moorings_core.base.entry_points import version
+from moorings_core.base.log import get_logger
+from moorings_core.base.protos.services import CONTROLLER, GROUP_CONTROLLER, IDENTITY, INVENTORY, NODE
+from moorings_core.base.threads import in_thread
 from moorings_core.config.parameters import Use, problems
-from moorings_core.entry_points import version
-from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
-from moorings_core.protos.services import CONTROLLER, GROUP_CONTROLLER, IDENTITY, INVENTORY, NODE
-from moorings_core.threads import in_thread
 from moorings_csi import shared_node
 from moorings_csi.disks.operations import Operations
 from moorings_csi.errors import StorageError

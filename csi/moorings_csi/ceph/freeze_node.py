@@ -7,12 +7,12 @@ import threading
 from collections.abc import Callable, Sequence
 from functools import partial
 
+from moorings_core.base.threads import in_thread
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import CSI_NODES
 from moorings_core.kernel import filesystems
 from moorings_core.ports.client import Client
-from moorings_core.threads import in_thread
 from moorings_csi.errors import FailedPrecondition, StorageError
 from moorings_csi.freezing import frozen
 

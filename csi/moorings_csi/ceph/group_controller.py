@@ -12,15 +12,15 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from uuid import uuid4
 
+from moorings_core.base.component_helpers.snapshot_classes import support_annotation
+from moorings_core.base.log import get_logger
+from moorings_core.base.polling import Attempts
+from moorings_core.base.protos import csi_pb2 as csi
+from moorings_core.base.threads import in_thread
 from moorings_core.client.resources import CSI_NODES
-from moorings_core.component_helpers.snapshot_classes import support_annotation
-from moorings_core.log import get_logger
-from moorings_core.polling import Attempts
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import annotation_of
-from moorings_core.protos import csi_pb2 as csi
-from moorings_core.threads import in_thread
 from moorings_csi.errors import InvalidRequest, NameTaken, NoSuchSnapshot, StorageError
 from moorings_csi.messages import require
 from moorings_csi.volume_locks import VolumeLocks

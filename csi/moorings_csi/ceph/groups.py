@@ -7,8 +7,8 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import TypeVar
 
-from moorings_core.protos import csi_pb2 as csi
-from moorings_core.threads import in_thread
+from moorings_core.base.protos import csi_pb2 as csi
+from moorings_core.base.threads import in_thread
 from moorings_csi.messages import timestamp
 
 from . import attachments, images

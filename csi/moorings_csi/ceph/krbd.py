@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_csi.errors import FailedPrecondition, Unavailable
 
 from .connection import Ceph

@@ -13,9 +13,9 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Protocol
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import loop_devices
-from moorings_core.log import get_logger
 from moorings_csi.errors import DamagedRecord, FailedPrecondition, StorageError
 from moorings_csi.failpoints import failpoint
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 import re
 from functools import partial
 
+from moorings_core.base.component_helpers.csi_names import attachment_name
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.client.resources import VOLUME_ATTACHMENTS
-from moorings_core.component_helpers.csi_names import attachment_name
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.protos import csi_pb2 as csi
 from moorings_csi import capabilities
 from moorings_csi.disks import volume_request
 from moorings_csi.disks.operations import Operations, storage_call

@@ -7,9 +7,9 @@ from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
+from moorings_core.base.log import get_logger
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.kernel import filesystems, mounts
-from moorings_core.log import get_logger
-from moorings_core.protos import csi_pb2 as csi
 from moorings_csi import health, luks, target_path
 from moorings_csi.disks.node import DeviceNode
 from moorings_csi.disks.operations import Operations, storage_call

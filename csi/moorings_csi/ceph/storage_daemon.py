@@ -14,8 +14,8 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
+from moorings_core.base.polling import poll
 from moorings_core.kernel import block_devices, loop_devices, mounts, remote_mounts
-from moorings_core.polling import poll
 from moorings_csi.errors import FailedPrecondition, Unavailable
 
 from .connection import Ceph

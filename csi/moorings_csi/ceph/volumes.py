@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from typing import Literal, NamedTuple, Protocol
 
-from moorings_core.protos import csi_pb2 as csi
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_csi.disks.volume_request import size_of
 from moorings_csi.errors import DamagedRecord, NameTaken, SizeOutOfRange
 

@@ -6,8 +6,8 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TypeVar
 
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.ports.disks import Disk, Disks, Feature
-from moorings_core.protos import csi_pb2 as csi
 from moorings_csi import capabilities
 from moorings_csi.encryption import ENCRYPTED
 from moorings_csi.errors import InvalidRequest, NoSuchSnapshot, NoSuchVolume

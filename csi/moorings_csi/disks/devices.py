@@ -7,9 +7,9 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TypeVar
 
-from moorings_core.backoff import Backoff
+from moorings_core.base.backoff import Backoff
+from moorings_core.base.polling import Attempts
 from moorings_core.kernel import block_devices
-from moorings_core.polling import Attempts
 from moorings_csi.errors import Unavailable
 
 T = TypeVar("T")

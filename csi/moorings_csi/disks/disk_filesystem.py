@@ -13,8 +13,8 @@ import struct
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import block_devices, filesystems, mounts
-from moorings_core.log import get_logger
 from moorings_csi import direct_io, health, mkfs, target_path
 from moorings_csi.errors import FailedPrecondition
 from moorings_csi.failpoints import failpoint

@@ -11,13 +11,13 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from moorings_core.base.entry_points import version
+from moorings_core.base.log import get_logger
+from moorings_core.base.protos.services import CONTROLLER, IDENTITY, INVENTORY, NODE
 from moorings_core.client.resources import NAMESPACES
 from moorings_core.config import backends
-from moorings_core.entry_points import version
-from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.disks import Disks, NodeDisks, RecordsClaims
-from moorings_core.protos.services import CONTROLLER, IDENTITY, INVENTORY, NODE
 from moorings_csi.errors import StorageError
 from moorings_csi.identity import Identity
 from moorings_csi.ledger import Role

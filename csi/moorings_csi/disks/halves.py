@@ -8,15 +8,15 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
+from moorings_core.base.log import get_logger
+from moorings_core.base.protos.services import NODE
+from moorings_core.base.supervise import until
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CSI_DRIVERS
 from moorings_core.config import backends
-from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.disks import NodeDisks
 from moorings_core.ports.storage import ControllerContext, is_controlled_by_server
-from moorings_core.protos.services import NODE
-from moorings_core.supervise import until
 from moorings_csi.registration import registered, until_deleted
 from moorings_csi.server import serving
 

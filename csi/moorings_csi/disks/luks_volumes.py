@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from moorings_core.protos import csi_pb2 as csi
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_csi import capabilities, encryption
 from moorings_csi.errors import InvalidRequest
 

@@ -12,6 +12,7 @@ from contextlib import suppress
 from dataclasses import asdict, dataclass
 from functools import partial
 
+from moorings_core.base.supervise import until
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
@@ -21,7 +22,6 @@ from moorings_core.ports.disks import Disks, Machine
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object
 from moorings_core.ports.sites import MAIN_SITE_NODES
-from moorings_core.supervise import until
 from moorings_csi.errors import StorageError, Unavailable
 
 from .operations import storage_call

@@ -13,10 +13,10 @@ from typing import TypeVar
 
 from google.protobuf.message import Message
 
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.kernel import block_devices, device_mapper, mounts
 from moorings_core.ports.disks import NodeDisks
 from moorings_core.ports.errors import ApiError
-from moorings_core.protos import csi_pb2 as csi
 from moorings_csi import capabilities, health, luks, target_path
 from moorings_csi.errors import FailedPrecondition, NoSuchVolume, Unavailable
 from moorings_csi.failpoints import failpoint

@@ -6,12 +6,12 @@ import asyncio
 from dataclasses import dataclass
 from functools import partial
 
+from moorings_core.base.supervise import until
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NODES
 from moorings_core.ports.client import Client
 from moorings_core.ports.disks import Disks, Machine
 from moorings_core.ports.objects import Object
-from moorings_core.supervise import until
 from moorings_csi.errors import StorageError, Unavailable
 
 from .operations import storage_call

@@ -15,9 +15,9 @@ import os
 from collections.abc import Mapping
 from pathlib import Path
 
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import block_devices
 from moorings_core.kernel.block_devices import SECTOR
-from moorings_core.log import get_logger
 from moorings_core.ports.disks import Disk
 from moorings_csi import direct_io, encryption, mkfs
 from moorings_csi.direct_io import BLOCK

@@ -12,10 +12,10 @@ from dataclasses import dataclass, field
 from typing import Any, TypeVar
 from weakref import WeakValueDictionary
 
-from moorings_core.log import get_logger
+from moorings_core.base.log import get_logger
+from moorings_core.base.threads import in_thread
 from moorings_core.ports import disks
 from moorings_core.ports.disks import DiskError
-from moorings_core.threads import in_thread
 from moorings_csi.errors import (
     FailedPrecondition,
     InvalidRequest,

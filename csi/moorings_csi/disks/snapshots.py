@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from functools import partial
 
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.ports.disks import DiskSnapshot
-from moorings_core.protos import csi_pb2 as csi
 from moorings_csi.errors import NoSuchSnapshot
 from moorings_csi.messages import entries, require, timestamp
 

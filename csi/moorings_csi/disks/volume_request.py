@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.ports.disks import Disk, DiskRequest
-from moorings_core.protos import csi_pb2 as csi
 from moorings_csi import capabilities
 from moorings_csi.errors import InvalidRequest, PoolFull, SizeOutOfRange
 from moorings_csi.mkfs import MKFS

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from moorings_core.component_helpers.claim_records import BLOCK
+from moorings_core.base.component_helpers.claim_records import BLOCK
 from moorings_csi import direct_io, luks, mkfs
 from moorings_csi.disks.disk_filesystem import recognize
 from moorings_csi.records import VolumeRecord, is_data_name

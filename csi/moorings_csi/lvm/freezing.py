@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import device_mapper, filesystems, mounts
-from moorings_core.log import get_logger
 from moorings_csi import luks
 from moorings_csi.failpoints import failpoint
 from moorings_csi.records import Record, VolumeRecord

@@ -12,10 +12,10 @@ import threading
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from moorings_core import file_lock
-from moorings_core.atomic_files import sync_directory
+from moorings_core.base import file_lock
+from moorings_core.base.atomic_files import sync_directory
+from moorings_core.base.polling import poll
 from moorings_core.kernel import loop_devices
-from moorings_core.polling import poll
 from moorings_csi.errors import StorageError, Unavailable
 from moorings_csi.loop_files import SECTOR
 

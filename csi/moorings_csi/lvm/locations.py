@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from moorings_core.log import get_logger
+from moorings_core.base.log import get_logger
 from moorings_csi.errors import InvalidRequest, PoolFull
 
 from . import requirements, thin_pools

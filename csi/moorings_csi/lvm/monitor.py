@@ -6,9 +6,9 @@ import asyncio
 import time
 from collections.abc import Sequence
 
-from moorings_core import problems
-from moorings_core.log import get_logger
-from moorings_core.threads import in_thread
+from moorings_core.base import problems
+from moorings_core.base.log import get_logger
+from moorings_core.base.threads import in_thread
 from moorings_csi.errors import StorageError, Unavailable
 
 from .groups import Groups

@@ -8,9 +8,9 @@ import secrets
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core.base import programs
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import block_devices, filesystems
-from moorings_core.log import get_logger
 from moorings_csi import direct_io
 from moorings_csi.errors import FailedPrecondition, StorageError
 from moorings_csi.failpoints import failpoint

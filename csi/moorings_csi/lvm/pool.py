@@ -12,10 +12,10 @@ from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 from typing import Any
 
+from moorings_core.base.log import get_logger
+from moorings_core.base.values.quantity import to_int
 from moorings_core.config import named_paths
 from moorings_core.kernel import device_mapper, filesystems
-from moorings_core.log import get_logger
-from moorings_core.values.quantity import to_int
 from moorings_csi import mkfs
 from moorings_csi.errors import StorageError
 from moorings_csi.failpoints import failpoint

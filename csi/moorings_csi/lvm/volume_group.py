@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.kernel import block_devices, device_mapper
 from moorings_core.kernel.open_file_limit import with_initial_limit
 from moorings_csi.errors import PoolFull, Unavailable

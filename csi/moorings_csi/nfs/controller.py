@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
 
-from moorings_core.protos import csi_pb2 as csi
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_csi import capabilities, inventory
 from moorings_csi.errors import InvalidRequest, NameTaken, NoSuchVolume, SizeOutOfRange
 from moorings_csi.messages import require

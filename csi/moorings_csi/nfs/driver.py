@@ -7,10 +7,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from moorings_core.entry_points import version
-from moorings_core.log import get_logger
-from moorings_core.protos.services import CONTROLLER, IDENTITY, INVENTORY, NODE
-from moorings_core.threads import in_thread
+from moorings_core.base.entry_points import version
+from moorings_core.base.log import get_logger
+from moorings_core.base.protos.services import CONTROLLER, IDENTITY, INVENTORY, NODE
+from moorings_core.base.threads import in_thread
 from moorings_csi.identity import Identity
 from moorings_csi.ledger import Role
 from moorings_csi.registration import registered, until_deleted

@@ -13,11 +13,11 @@ from contextlib import suppress
 from pathlib import Path
 from weakref import WeakValueDictionary
 
-from moorings_core import programs
+from moorings_core.base import programs
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.kernel import remote_mounts
 from moorings_core.kernel.parent_death_signal import tied
 from moorings_core.kernel.remote_mounts import RemoteMountError
-from moorings_core.protos import csi_pb2 as csi
 from moorings_csi.errors import FailedPrecondition, NoSuchVolume, Unavailable
 
 from . import handle, worker

@@ -10,7 +10,7 @@ import os
 import sys
 from typing import Literal, TypedDict
 
-from moorings_core import programs
+from moorings_core.base import programs
 
 from . import directories
 

@@ -10,7 +10,7 @@ from functools import partial
 from typing import Any, cast
 from urllib.parse import urlsplit
 
-from moorings_core.component_helpers.reference_grants import service_of_host
+from moorings_core.base.component_helpers.reference_grants import service_of_host
 from moorings_core.ports.objects import Key, Object
 from moorings_gateway.matching import host_patterns
 from moorings_gateway.model import Actions

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from typing import Any
 
-from moorings_core.addresses import parse_address
+from moorings_core.base.addresses import parse_address
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, NAMESPACES, NODES, ROLE_BINDINGS, SECRETS, SERVICES
 from moorings_core.ports.client import Client

@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
+from moorings_core.base.scheme.selectors import from_label_selector
 from moorings_core.client.resources import NAMESPACES
 from moorings_core.ports.gateway import CONTROLLER
 from moorings_core.ports.objects import Key, Object, key_of
-from moorings_core.scheme.selectors import from_label_selector
 from moorings_gateway.resources import GATEWAY_CLASSES, GATEWAYS, GROUP, LISTENER_SETS
 
 from .conditions import Problem

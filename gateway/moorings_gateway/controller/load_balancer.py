@@ -9,8 +9,8 @@ import hashlib
 from collections.abc import Iterator, Sequence
 from functools import partial
 
+from moorings_core.base.component_helpers.source_ranges import requested_ranges, source_networks
 from moorings_core.client.resources import ENDPOINT_SLICES, SECRETS, SERVICES
-from moorings_core.component_helpers.source_ranges import requested_ranges, source_networks
 from moorings_core.ports.dns import SERVICE_NAME
 from moorings_core.ports.gateway import NAMESPACE
 from moorings_core.ports.objects import Key, Object, Resource, key_of

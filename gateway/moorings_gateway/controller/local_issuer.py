@@ -11,8 +11,8 @@ from collections.abc import Iterable
 
 from cryptography import x509
 
+from moorings_core.base.pki.authority import Authority, Certificate
 from moorings_core.client.resources import CONFIG_MAPS, SECRETS
-from moorings_core.pki.authority import Authority, Certificate
 from moorings_core.ports.gateway import LOCAL_CA, NAMESPACE
 from moorings_core.ports.objects import Key, Object
 

@@ -6,8 +6,8 @@ import base64
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from moorings_core.base.component_helpers.reference_grants import grantee, is_granted
 from moorings_core.client.resources import CONFIG_MAPS, SECRETS
-from moorings_core.component_helpers.reference_grants import grantee, is_granted
 from moorings_core.ports.objects import Key, Object
 from moorings_gateway.resources import REFERENCE_GRANTS
 

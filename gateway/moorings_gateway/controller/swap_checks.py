@@ -5,16 +5,16 @@ from __future__ import annotations
 import base64
 from collections.abc import Sequence
 
-from moorings_core.addresses import parse_address
+from moorings_core.base.addresses import parse_address
+from moorings_core.base.component_helpers.node_conditions import is_ready
+from moorings_core.base.values.names import label_key
 from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SECRETS, SERVICES
-from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.gateway import INGRESS_SERVICE, NAMESPACE, Parameters, selects
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.simulation import REAL_NODES
-from moorings_core.values.names import label_key
 from moorings_gateway import model
 from moorings_gateway.parameters import port_range
 from moorings_gateway.resources import FRAGMENT, served_ports

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from ipaddress import ip_network
 
-from moorings_core.addresses import parse_network
-from moorings_core.values.durations import parse_duration
+from moorings_core.base.addresses import parse_network
+from moorings_core.base.values.durations import parse_duration
 from moorings_gateway.patterns import searcher
 
 MAX_REGEX = 4200

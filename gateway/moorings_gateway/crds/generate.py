@@ -10,8 +10,8 @@ from pathlib import Path
 
 import yaml
 
+from moorings_core.base.scheme.generate.__main__ import module
 from moorings_core.ports.objects import Object
-from moorings_core.scheme.generate.__main__ import module
 from moorings_gateway.resources import GROUP
 
 from .definitions import FACTS, REFERENCE

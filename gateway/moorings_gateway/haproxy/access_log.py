@@ -15,7 +15,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core.base import programs
 
 PIPE_BYTES = 1 << 20
 """HAProxy drops lines while the pipe is full"""

@@ -13,12 +13,12 @@ from contextlib import nullcontext
 from dataclasses import replace
 from typing import Any
 
-from moorings_core import problems
-from moorings_core.log import get_logger
-from moorings_core.monitoring.metrics import Metric
+from moorings_core.base import problems
+from moorings_core.base.log import get_logger
+from moorings_core.base.monitoring.metrics import Metric
+from moorings_core.base.threads import run_to_completion
 from moorings_core.ports.gateway import RUN_DIRECTORY
 from moorings_core.ports.node import NodeContext
-from moorings_core.threads import run_to_completion
 from moorings_gateway.model import is_udp, node_ports
 from moorings_gateway.node.data_plane import internal_ranges
 from moorings_gateway.node.endpoints import Endpoints

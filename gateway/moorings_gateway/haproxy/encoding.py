@@ -8,7 +8,7 @@ from functools import lru_cache
 from typing import Any
 from urllib.parse import quote
 
-from moorings_core.addresses import url_host
+from moorings_core.base.addresses import url_host
 from moorings_gateway.node.endpoint_counts import Address
 
 NAME = re.compile(r"[A-Za-z0-9_./*-]*")

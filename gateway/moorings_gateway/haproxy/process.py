@@ -14,9 +14,9 @@ from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core.base import programs
+from moorings_core.base.polling import poll
 from moorings_core.kernel.oom_score import without_oom_protection
-from moorings_core.polling import poll
 from moorings_core.ports.errors import MooringsError
 
 from .configuration import JAIL, NOBODY, SOCKET

@@ -6,7 +6,7 @@ import socket
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-from moorings_core.monitoring.metrics import Metric
+from moorings_core.base.monitoring.metrics import Metric
 
 MILLISECONDS = (5, 25, 100, 250, 1000, 2500, 10_000)
 """The bounds of the histogram's buckets. Their counters follow those of errors, and a last one has the rest"""

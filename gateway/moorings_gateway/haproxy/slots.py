@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 
 import orjson
 
-from moorings_core.addresses import url_host
+from moorings_core.base.addresses import url_host
 from moorings_gateway.model import Target
 from moorings_gateway.node.endpoint_counts import Address
 from moorings_gateway.node.endpoints import Endpoints, Servers

@@ -9,18 +9,18 @@ from collections.abc import Callable, Collection
 from contextlib import AsyncExitStack, suppress
 from functools import partial
 
-from moorings_core import problems
+from moorings_core.base import problems
+from moorings_core.base.log import get_logger
+from moorings_core.base.monitoring import metrics
+from moorings_core.base.supervise import until
 from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import NODES
 from moorings_core.client.shared_informer import SharedInformer
-from moorings_core.log import get_logger
-from moorings_core.monitoring import metrics
-from moorings_core.pod_network import gateway_ports
+from moorings_core.network import gateway_ports
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.gateway import SERVED_PORTS, Parameters, SwappableNode, selects
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object
-from moorings_core.supervise import until
 from moorings_gateway import model
 from moorings_gateway.parameters import port_range
 from moorings_gateway.routing_table import Changes, RoutingTable

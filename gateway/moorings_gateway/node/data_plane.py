@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import Protocol, runtime_checkable
 
-from moorings_core.monitoring.metrics import Metric
+from moorings_core.base.monitoring.metrics import Metric
 from moorings_core.ports.node import NodeContext
 from moorings_gateway.routing_table import Changes, RoutingTable
 

@@ -7,12 +7,12 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
 from functools import partial
 
+from moorings_core.base.threads import run_to_completion
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import ENDPOINT_SLICES, SECRETS
 from moorings_core.ports.gateway import NAMESPACE
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Key, Object, key_of
-from moorings_core.threads import run_to_completion
 from moorings_gateway import model
 from moorings_gateway.resources import FRAGMENT
 from moorings_gateway.routing_table import Changes, RoutingTable

@@ -8,11 +8,11 @@ from dataclasses import dataclass
 from functools import cached_property
 from ipaddress import ip_address, ip_network
 
-from moorings_core.addresses import Network
+from moorings_core.base.addresses import Network
 from moorings_core.client.resources import NODES
 from moorings_core.client.shared_informer import SharedInformer
-from moorings_core.pod_network import peers
-from moorings_core.pod_network.gateway_identity import recognizes_gateways, source_addresses
+from moorings_core.network import peers
+from moorings_core.network.gateway_identity import recognizes_gateways, source_addresses
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.simulation import REAL_NODES

@@ -7,21 +7,21 @@ from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from moorings_core.base.terminal.plan_review import Review
+from moorings_core.base.terminal.progress import say
+from moorings_core.client.admin_client import connected
 from moorings_core.client.resources import VOLUME_MOVES
+from moorings_core.clusters.apply import execution
+from moorings_core.clusters.apply.change_plan import PlannedChange
+from moorings_core.clusters.apply.options import ApplyOptions as ApplyOptions
+from moorings_core.clusters.apply.rolling_restart import POLL_SECONDS as POLL_SECONDS
+from moorings_core.clusters.apply.site import Site
 from moorings_core.config import load_text
 from moorings_core.config.cidr_checks import AGENT_PORT as AGENT_PORT
 from moorings_core.config.passwords import extract_passwords
-from moorings_core.operations.admin_client import connected
-from moorings_core.operations.apply import execution
-from moorings_core.operations.apply.change_plan import PlannedChange
-from moorings_core.operations.apply.options import ApplyOptions as ApplyOptions
-from moorings_core.operations.apply.rolling_restart import POLL_SECONDS as POLL_SECONDS
-from moorings_core.operations.apply.site import Site
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object
 from moorings_core.swaps.stored_file import read_file
-from moorings_core.terminal.plan_review import Review
-from moorings_core.terminal.progress import say
 from moorings_labs._released.storage.class_swap import StorageSwap
 from moorings_labs.lab import Lab
 from moorings_labs.lifecycle.lab_site import LabSite

@@ -2,12 +2,12 @@
 
 from pathlib import Path
 
-from moorings_core.operations.apply.change_plan import ApplyMethod
-from moorings_core.operations.apply.execution import ON_HOSTS as ON_HOSTS
-from moorings_core.operations.apply.execution import apply
-from moorings_core.operations.apply.options import ApplyOptions
-from moorings_core.operations.apply.site import hosts
-from moorings_core.terminal.plan_review import Review
+from moorings_core.base.terminal.plan_review import Review
+from moorings_core.clusters.apply.change_plan import ApplyMethod
+from moorings_core.clusters.apply.execution import ON_HOSTS as ON_HOSTS
+from moorings_core.clusters.apply.execution import apply
+from moorings_core.clusters.apply.options import ApplyOptions
+from moorings_core.clusters.apply.site import hosts
 from moorings_labs.cli import lab_argument
 
 LIVE = (ApplyMethod.OBJECT, ApplyMethod.SWAP, ApplyMethod.PORTS)

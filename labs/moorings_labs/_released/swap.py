@@ -6,16 +6,16 @@ import time
 from collections.abc import Mapping
 from pathlib import Path
 
-from moorings_core.command_errors import SwapTimeout as SwapTimeout
+from moorings_core.base.command_errors import SwapTimeout as SwapTimeout
+from moorings_core.client.admin_client import connected
 from moorings_core.config.cluster_map import FILE as FILE
 from moorings_core.config.cluster_map import NAME as NAME
 from moorings_core.config.cluster_map import NAMESPACE as NAMESPACE
-from moorings_core.operations.admin_client import connected
-from moorings_core.operations.swapping import present_choice
 from moorings_core.ports.client import Client
 from moorings_core.swaps.backend_swap import Spec
 from moorings_core.swaps.requests import SwapRefused as SwapRefused
 from moorings_core.swaps.requests import run_swap
+from moorings_core.swaps.swapping import present_choice
 
 SENDS = "moorings.dev/network-sends"
 ACCEPTS = "moorings.dev/network-accepts"

@@ -12,8 +12,8 @@ from urllib.parse import urlsplit
 
 import orjson
 
+from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.client import kubeconfig
-from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import yaml
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
 from moorings_core.ports.cluster import PublishedPort
 from moorings_labs.egress import http_proxy
 from moorings_labs.lab import Lab

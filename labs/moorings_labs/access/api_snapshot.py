@@ -10,8 +10,8 @@ from urllib.parse import quote
 
 import orjson
 
+from moorings_core.base.scheme.selectors import parse_labels
 from moorings_core.ports.objects import Object, Resource, labels_of
-from moorings_core.scheme.selectors import parse_labels
 from moorings_labs.lab import Lab, need_server
 
 from . import api_connection, api_objects

@@ -6,7 +6,7 @@ import asyncio
 import os
 from contextlib import suppress
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, SERVICES
 from moorings_core.ports.client import Client

@@ -17,10 +17,10 @@ from pathlib import Path
 
 import yaml
 
-from moorings_core import atomic_files
-from moorings_core.polling import Attempts
+from moorings_core.base import atomic_files
+from moorings_core.base.polling import Attempts
+from moorings_core.base.terminal.progress import say
 from moorings_core.ports.errors import MooringsError
-from moorings_core.terminal.progress import say
 from moorings_labs import layout as layouts
 from moorings_labs.layout import Layout
 

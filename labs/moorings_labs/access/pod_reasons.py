@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from moorings_core.component_helpers.conditions import is_ready
+from moorings_core.base.component_helpers.conditions import is_ready
 from moorings_core.ports.objects import Object, condition_of
 
 MAX_PODS = 20

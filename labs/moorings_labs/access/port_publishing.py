@@ -15,9 +15,9 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
+from moorings_core.base.polling import poll
 from moorings_core.config import published_ports
-from moorings_core.polling import poll
 from moorings_core.ports.cluster import LabNode, PublishedPort
 from moorings_core.ports.errors import MooringsError
 from moorings_labs.layout import Layout, State

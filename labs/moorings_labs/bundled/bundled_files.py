@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from moorings_core.compatibility.moved_modules import names_moved_to
+from moorings_core.base.compatibility.moved_modules import names_moved_to
 
 HERE = Path(__file__).parents[1]
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
+from moorings_core.base.suggestions import nearest
 from moorings_core.ports.errors import MooringsError
-from moorings_core.suggestions import nearest
 
 from .bundled_files import place
 

@@ -13,8 +13,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from moorings_core.base.terminal.progress import say, step
 from moorings_core.ports.errors import MooringsError
-from moorings_core.terminal.progress import say, step
 from moorings_labs import layout
 from moorings_labs.cluster import Cluster
 from moorings_labs.host import kubectl_program

@@ -8,8 +8,8 @@ import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 
+from moorings_core.base.suggestions import nearest
 from moorings_core.ports.errors import MooringsError
-from moorings_core.suggestions import nearest
 
 from .bundled_files import place
 from .cluster_files import FILE_NAME

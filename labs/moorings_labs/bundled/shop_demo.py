@@ -7,7 +7,7 @@ import sys
 from collections.abc import Sequence
 from contextlib import ExitStack
 
-from moorings_core.terminal.progress import say, step
+from moorings_core.base.terminal.progress import say, step
 from moorings_labs.cluster import Cluster
 from moorings_labs.host import kubectl_program
 

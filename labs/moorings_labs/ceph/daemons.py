@@ -14,7 +14,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from moorings_core import atomic_files, programs
+from moorings_core.base import atomic_files, programs
 from moorings_core.ports.errors import MooringsError
 
 PORT = 3300

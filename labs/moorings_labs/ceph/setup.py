@@ -6,8 +6,8 @@ import json
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 
-from moorings_core import patience
-from moorings_core.polling import Attempts
+from moorings_core.base import patience
+from moorings_core.base.polling import Attempts
 
 from .daemons import Daemons, LabCephError
 

@@ -25,9 +25,9 @@ from . import lab_argument
 @OUTPUT
 def addresses(file: Path | None, name: str | None, output: str) -> None:
     """Show the addresses of a lab's nodes, hosts and routers. Example: moorings addresses -f two-racks"""
+    from moorings_core.base.terminal.output import Row, show
+    from moorings_core.base.terminal.progress import say
     from moorings_core.config import load_text, read
-    from moorings_core.terminal.output import Row, show
-    from moorings_core.terminal.progress import say
     from moorings_labs import layout
     from moorings_labs.lab import find_lab
     from moorings_labs.lifecycle import preflight

@@ -48,7 +48,7 @@ def capture(
 
     Example: moorings capture node-1 udp port 8472 -c 10
     """
-    from moorings_core.terminal.signals import ended_by_signals
+    from moorings_core.base.terminal.signals import ended_by_signals
     from moorings_labs.cluster import Cluster
 
     if file and (not file.parent.is_dir() or str(file) == "-"):

@@ -7,7 +7,7 @@ from contextlib import suppress
 
 import click
 
-from moorings_core.terminal.signals import ended_by_signals
+from moorings_core.base.terminal.signals import ended_by_signals
 
 from .lab_argument import with_lab
 
@@ -17,7 +17,7 @@ from .lab_argument import with_lab
 @click.option("--port", type=click.IntRange(0, 65535), default=0, help="the port on 127.0.0.1; default: a free one")
 def dashboard(name: str | None, port: int) -> None:
     """Serve a read-only live page of a lab on loopback until Ctrl-C, and print its URL. Example: moorings dashboard --port 8001"""
-    from moorings_core.log import setup_logging
+    from moorings_core.base.log import setup_logging
     from moorings_labs.lab import find_lab
     from moorings_labs.picture import dashboard_server
 

@@ -23,10 +23,10 @@ def doctor_command(output: str, file: Path | None = None) -> None:
 
     Example: moorings doctor -f cluster.yaml
     """
+    from moorings_core.base.terminal.finding_output import Layout, exit_code
+    from moorings_core.base.terminal.output import show
     from moorings_core.config import read
     from moorings_core.ports.findings import Verdict
-    from moorings_core.terminal.finding_output import Layout, exit_code
-    from moorings_core.terminal.output import show
     from moorings_labs.host import doctor, rootless_checks
     from moorings_labs.lifecycle import cluster_needs
 

@@ -10,7 +10,7 @@ import click
 from moorings_core.cli.options import OUTPUT
 
 if TYPE_CHECKING:
-    from moorings_core.terminal.output import Row
+    from moorings_core.base.terminal.output import Row
 
 
 @click.command()
@@ -25,7 +25,7 @@ def examples(name: str | None, directory: Path, output: str) -> None:
 
     Example: moorings examples hello && kubectl apply -f hello
     """
-    from moorings_core.terminal.output import show
+    from moorings_core.base.terminal.output import show
     from moorings_labs.bundled import example_files
 
     if name is not None:

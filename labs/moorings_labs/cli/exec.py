@@ -6,7 +6,7 @@ import sys
 
 import click
 
-from moorings_core.terminal.signals import become_inside
+from moorings_core.base.terminal.signals import become_inside
 
 from .lab_argument import NODE, with_lab_options
 

@@ -68,9 +68,9 @@ def explore(
     from moorings_labs.rootless import entry
 
     entry.join()  # only a process without threads can
-    from moorings_core.terminal.output import printable
-    from moorings_core.terminal.progress import say
-    from moorings_core.terminal.signals import ended_by_signals
+    from moorings_core.base.terminal.output import printable
+    from moorings_core.base.terminal.progress import say
+    from moorings_core.base.terminal.signals import ended_by_signals
     from moorings_labs.explore import reporting
     from moorings_labs.explore.catalog import Restriction, split_names
     from moorings_labs.explore.results import Report, Settings

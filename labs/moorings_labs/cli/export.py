@@ -8,8 +8,8 @@ from pathlib import Path
 
 import click
 
+from moorings_core.base.terminal.plans import Method, PlanStep
 from moorings_core.cli.options import Group, with_dry_run
-from moorings_core.terminal.plans import Method, PlanStep
 
 from .lab_argument import with_lab, with_lab_argument
 
@@ -30,7 +30,7 @@ def logs(directory: Path | None, name: str | None, dry_run: bool = False, output
     """
     import tempfile
 
-    from moorings_core.terminal.progress import say
+    from moorings_core.base.terminal.progress import say
     from moorings_labs.diagnostics import export as exporting
     from moorings_labs.lab import find_lab
 

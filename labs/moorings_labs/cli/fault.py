@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.cli.option_types import ChoiceWithSynonyms, Percent, Seconds, WholePercent, WholeSeconds
 from moorings_core.cli.options import OUTPUT, WAIT, with_dry_run
-from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_labs.faults.keywords import OPTIONS_BY_KIND, Choice, Number, Option, flag
 
 from .lab_argument import Verb, announce_lab, complete_nodes, one_of, resolve, with_lab, with_lab_options
@@ -93,7 +93,7 @@ def _target(text: str, name: str | None, *, is_of_cloud: bool = False) -> tuple[
 
 
 def _inject(kind: str, node_name: str, name: str | None, dry_run: bool = False, output: str = "text", **values: object) -> None:
-    from moorings_core.terminal.progress import say
+    from moorings_core.base.terminal.progress import say
     from moorings_labs.faults import cloud, flushing, injection, listing, planning, processes
 
     given = {option: value for option, value in values.items() if value is not None}
@@ -169,8 +169,8 @@ def list_(name: str | None, with_ended: bool, output: str) -> None:
 
     Example: moorings fault list --all
     """
-    from moorings_core.terminal.output import show
-    from moorings_core.terminal.progress import say
+    from moorings_core.base.terminal.output import show
+    from moorings_core.base.terminal.progress import say
     from moorings_labs.faults import injection, listing
     from moorings_labs.lab import find_lab
 

@@ -12,7 +12,7 @@ from moorings_core.cli.options import OUTPUT, Group
 from .lab_argument import with_lab_options
 
 if TYPE_CHECKING:
-    from moorings_core.terminal.output import Row
+    from moorings_core.base.terminal.output import Row
 
 
 @click.group(cls=Group)
@@ -37,7 +37,7 @@ def load(images: tuple[str, ...], name: str | None, output: str) -> None:
 
 def import_images(images: tuple[str, ...], name: str | None, output: str) -> None:
     """Import images, and print a row for each node."""
-    from moorings_core.terminal.output import show
+    from moorings_core.base.terminal.output import show
     from moorings_labs.lab import find_lab
     from moorings_labs.lifecycle import image_loading
 

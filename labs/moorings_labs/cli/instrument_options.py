@@ -7,7 +7,7 @@ import warnings
 
 import click
 
-from moorings_core.values.durations import flag_seconds
+from moorings_core.base.values.durations import flag_seconds
 
 NAMESPACE = click.option(
     "-n", "--namespace", default="default", show_default=True, help="the namespace of pods and Services that are named without a namespace"

@@ -17,8 +17,8 @@ from moorings_core.cli import cluster_options
 from moorings_core.cli.cluster_options import one_of as one_of
 
 if TYPE_CHECKING:
-    from moorings_core.operations.apply.site import Site
-    from moorings_core.terminal.plan_review import Preview
+    from moorings_core.base.terminal.plan_review import Preview
+    from moorings_core.clusters.apply.site import Site
 
 Verb = Callable[..., Any]
 DEFAULT = "moorings"
@@ -69,7 +69,7 @@ def with_lab(verb: Verb) -> Verb:
 
 def announce_lab(name: str, *, dry_run: bool = False, output: str = "text") -> Preview:
     """Print the lab that a verb changes, or leave that to the plan of a dry run. A missing lab gets only the verb's error."""
-    from moorings_core.terminal.plan_review import Preview, announce
+    from moorings_core.base.terminal.plan_review import Preview, announce
     from moorings_labs import layout
 
     return announce(f"lab {name}", dry_run=dry_run, output=output) if layout.load(name) else Preview(f"lab {name}", output=output)

@@ -55,7 +55,7 @@ def completed(name: str, text: str) -> str:
 
 def say_how_to_use(lab: Lab, file: Path | None) -> None:
     """Print the next command."""
-    from moorings_core.terminal.progress import say
+    from moorings_core.base.terminal.progress import say
 
     on_client = f"moorings exec {lab.state.name}/client --"
     if lab.servers:

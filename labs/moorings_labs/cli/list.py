@@ -11,8 +11,8 @@ from moorings_core.cli.options import OUTPUT
 @OUTPUT
 def list_command(output: str) -> None:
     """List the labs of this machine. Example: moorings list -o name"""
-    from moorings_core.terminal.output import show
-    from moorings_core.terminal.progress import say
+    from moorings_core.base.terminal.output import show
+    from moorings_core.base.terminal.progress import say
     from moorings_labs.lifecycle import lab_status
 
     rows = lab_status.listing()

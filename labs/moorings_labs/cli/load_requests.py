@@ -55,7 +55,7 @@ def with_options(verb: lab_argument.Verb) -> lab_argument.Verb:
 
 def run(url: str, name: str | None, output: str, *, source: str | None, duration: float, headers: tuple[str, ...], **options: Any) -> None:
     """Send, print the report, and exit with 1 if a request failed or the rate was not held. options: those of `Cluster.load`."""
-    from moorings_core.terminal.signals import ended_by_signals
+    from moorings_core.base.terminal.signals import ended_by_signals
     from moorings_labs.cluster import Cluster
 
     if not source:
@@ -77,7 +77,7 @@ def run(url: str, name: str | None, output: str, *, source: str | None, duration
 
 
 def _show(report: Report, output: str) -> None:
-    from moorings_core.terminal.output import show
+    from moorings_core.base.terminal.output import show
 
     if output not in ("json", "yaml"):
         failures = report.failures if output == "wide" else report.failures[:FAILURES_SHOWN]

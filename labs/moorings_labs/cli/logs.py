@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from moorings_core.terminal.signals import become
+from moorings_core.base.terminal.signals import become
 
 from .lab_argument import with_lab_options
 

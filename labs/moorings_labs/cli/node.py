@@ -6,11 +6,11 @@ import asyncio
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from moorings_core.base.compatibility.moved_modules import names_moved_to
+from moorings_core.base.terminal.plan_review import Review
 from moorings_core.cli.node import node
 from moorings_core.cli.options import WAIT
-from moorings_core.compatibility.moved_modules import names_moved_to
 from moorings_core.ports.losses import Waiver
-from moorings_core.terminal.plan_review import Review
 
 from . import lab_argument
 from .lab_argument import NODE, with_lab_options

@@ -8,8 +8,8 @@ import threading
 from collections.abc import Sequence
 from contextlib import suppress
 
-from moorings_core import programs
-from moorings_core.terminal.signals import ended_by_signals
+from moorings_core.base import programs
+from moorings_core.base.terminal.signals import ended_by_signals
 from moorings_labs import endpoints, name_grammar, pod_selection
 from moorings_labs.lab import Lab
 from moorings_labs.node import container_exec

@@ -16,8 +16,8 @@ from .lab_argument import with_lab
 @OUTPUT
 def status(name: str | None, output: str) -> None:
     """Show the nodes and faults of a lab. Example: moorings status -o json"""
-    from moorings_core.terminal.output import show
-    from moorings_core.terminal.progress import say
+    from moorings_core.base.terminal.output import show
+    from moorings_core.base.terminal.progress import say
     from moorings_labs.egress import control as egress
     from moorings_labs.faults import listing
     from moorings_labs.lab import find_lab

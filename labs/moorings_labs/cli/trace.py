@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 import click
 
+from moorings_core.base.terminal.output import folded, line_width, printable
 from moorings_core.cli.cluster_options import ChosenCluster, Default, with_cluster_options
 from moorings_core.cli.options import TEXT_OUTPUT
-from moorings_core.terminal.output import folded, line_width, printable
 
 from .instrument_options import NAMESPACE, seconds
 from .lab_argument import Verb, names, resolve, with_lab_options

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from moorings_core.terminal.signals import become_inside
+from moorings_core.base.terminal.signals import become_inside
 
 
 @click.command(context_settings={"allow_interspersed_args": False})

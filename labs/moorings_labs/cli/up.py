@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 
 import click
 
+from moorings_core.base.terminal.signals import ended_by_signals
 from moorings_core.cli.cluster_file_argument import ClusterFile
 from moorings_core.cli.options import WAIT
-from moorings_core.terminal.signals import ended_by_signals
 
 from .lab_argument import with_lab_argument
 
@@ -166,7 +166,7 @@ def _start_network_builder() -> None:
 
 def _save_failure(name: str, root: Path, started: float, error: Exception) -> None:
     """Export a lab in which a node has started; before that, the error says all there is."""
-    from moorings_core.terminal.progress import say
+    from moorings_core.base.terminal.progress import say
     from moorings_labs import layout
     from moorings_labs.picture.timeline_page import Failure
     from moorings_labs.pytest_support import failure_folder
@@ -181,7 +181,7 @@ def _save_failure(name: str, root: Path, started: float, error: Exception) -> No
 
 
 def _undo(name: str) -> None:
-    from moorings_core.terminal.progress import say, step
+    from moorings_core.base.terminal.progress import say, step
     from moorings_labs import layout
     from moorings_labs.lifecycle import lab_lifecycle
 
@@ -195,7 +195,7 @@ def _undo(name: str) -> None:
 
 
 def _say_how_to_use(lab: Lab, kubeconfig: Path | None, merge: bool) -> None:
-    from moorings_core.terminal.progress import say
+    from moorings_core.base.terminal.progress import say
     from moorings_labs.access import kubeconfig_contexts
 
     places = kubeconfig_contexts.places(kubeconfig, os.environ) if merge else []
@@ -205,7 +205,7 @@ def _say_how_to_use(lab: Lab, kubeconfig: Path | None, merge: bool) -> None:
 
 def _say_how_to_reach_ingresses(lab: Lab) -> None:
     if lab.config.gateway.backend != "none":
-        from moorings_core.terminal.progress import say
+        from moorings_core.base.terminal.progress import say
         from moorings_labs.access import ingress_address
 
         say(asyncio.run(ingress_address.how_to_reach(lab.layout)))

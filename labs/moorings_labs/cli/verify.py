@@ -10,7 +10,7 @@ import click
 from moorings_core.cli.options import OUTPUT
 
 if TYPE_CHECKING:
-    from moorings_core.terminal.output import Row
+    from moorings_core.base.terminal.output import Row
     from moorings_labs.host import leak_check
 
 
@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 @OUTPUT
 def verify(output: str) -> None:
     """List resources that deleted labs have left on this machine. Exit code 1: something was found. Example: moorings verify"""
-    from moorings_core.terminal.output import show
-    from moorings_core.terminal.progress import say
+    from moorings_core.base.terminal.output import show
+    from moorings_core.base.terminal.progress import say
     from moorings_labs.host import leak_check
     from moorings_labs.rootless import entry
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.kernel.namespaces import is_netns
 from moorings_labs import endpoints
 from moorings_labs.lab import Lab

@@ -16,9 +16,9 @@ from moorings_core.client.http import HttpClient
 from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import BACKEND_SWAPS, SECRETS
 from moorings_core.config import passwords
+from moorings_core.kubernetes.store import active_store, encryption, sqlite
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object, Resource
-from moorings_core.store import active_store, encryption, sqlite
 from moorings_labs.lab import Lab, LabError
 from moorings_labs.picture.scene import collection_name
 

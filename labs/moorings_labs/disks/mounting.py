@@ -11,11 +11,11 @@ import os
 import shutil
 from contextlib import suppress
 
-from moorings_core import programs
-from moorings_core.atomic_files import sync_directory
-from moorings_core.file_lock import exclusive
+from moorings_core.base import programs
+from moorings_core.base.atomic_files import sync_directory
+from moorings_core.base.file_lock import exclusive
+from moorings_core.base.polling import poll
 from moorings_core.kernel import filesystems, loop_devices, mounts
-from moorings_core.polling import poll
 from moorings_labs.host import volume_loops
 from moorings_labs.layout import Layout
 from moorings_labs.node import node_processes

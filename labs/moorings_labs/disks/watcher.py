@@ -13,8 +13,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from moorings_core.base.polling import poll
 from moorings_core.kernel import tracepoints
-from moorings_core.polling import poll
 from moorings_labs.host import cgroups
 from moorings_labs.layout import Layout
 from moorings_labs.node import node_files, node_processes

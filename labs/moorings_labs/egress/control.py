@@ -9,9 +9,9 @@ from collections.abc import Iterator
 from dataclasses import replace
 from urllib.parse import urlsplit
 
-from moorings_core.polling import Attempts
+from moorings_core.base.polling import Attempts
+from moorings_core.base.terminal.progress import say
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.terminal.progress import say
 from moorings_labs.lab import Lab, LabError, LabTimeout
 from moorings_labs.layout import DAEMON, Layout
 from moorings_labs.networking import egress_layout

@@ -9,11 +9,11 @@ import sys
 import threading
 from functools import partial
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
+from moorings_core.base.log import setup_logging
+from moorings_core.base.supervise import supervise
 from moorings_core.kernel import open_file_limit
 from moorings_core.kernel.namespaces import call_in
-from moorings_core.log import setup_logging
-from moorings_core.supervise import supervise
 from moorings_labs import layout as layouts
 from moorings_labs.layout import Layout
 from moorings_labs.networking import egress_layout, forwarder

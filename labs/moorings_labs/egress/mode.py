@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
 

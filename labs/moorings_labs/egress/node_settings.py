@@ -9,7 +9,7 @@ import os
 import socket
 from pathlib import Path
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
 from moorings_labs import program_restart
 from moorings_labs.lab import Lab, LabError
 from moorings_labs.networking import egress_layout

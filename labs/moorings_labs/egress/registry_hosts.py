@@ -6,7 +6,7 @@ import shutil
 from collections.abc import Collection
 from urllib.parse import urlsplit
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
 from moorings_labs.layout import Layout
 from moorings_labs.networking import egress_layout
 

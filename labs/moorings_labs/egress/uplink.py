@@ -9,7 +9,7 @@ from collections.abc import Collection
 from contextlib import suppress
 from ipaddress import IPv4Network
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.kernel import sysctl
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.kernel.nftables import libnftables

@@ -13,7 +13,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any, TypeVar, overload
 
-from moorings_core import text_files
+from moorings_core.base import text_files
 from moorings_labs.cluster import Cluster
 
 from .verdicts import BadSearch

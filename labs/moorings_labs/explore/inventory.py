@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
+from moorings_core.base.component_helpers.workload_health import is_expected_to_run, owner_of
 from moorings_core.client import resources
-from moorings_core.component_helpers.workload_health import is_expected_to_run, owner_of
 from moorings_core.ports.objects import Object, key_of
 from moorings_labs.access import api_objects
 from moorings_labs.ceph import defaults as ceph

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core.base.values.durations import flag_seconds
 from moorings_core.ports.errors import MooringsError
-from moorings_core.values.durations import flag_seconds
 from moorings_labs.bundled import cluster_files
 from moorings_labs.pytest_support import failure_hooks
 

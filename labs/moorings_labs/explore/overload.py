@@ -14,8 +14,8 @@ from dataclasses import dataclass
 from itertools import pairwise
 from pathlib import Path
 
-from moorings_core import patience
-from moorings_core.polling import poll
+from moorings_core.base import patience
+from moorings_core.base.polling import poll
 from moorings_labs.lab import Lab
 from moorings_labs.node import sandboxes
 

@@ -9,7 +9,7 @@ from collections import Counter
 from itertools import combinations
 from xml.etree import ElementTree
 
-from moorings_core.terminal.output import printable
+from moorings_core.base.terminal.output import printable
 
 from .results import Finding, Report
 from .steps import Step

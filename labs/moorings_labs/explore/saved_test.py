@@ -7,7 +7,7 @@ import json
 import os
 from pathlib import Path
 
-from moorings_core.terminal.output import printable
+from moorings_core.base.terminal.output import printable
 
 from .results import Finding, Settings
 from .trial import RECOVERY_SECONDS

@@ -6,7 +6,7 @@ import os
 import time
 from collections.abc import Callable, Iterator, Sequence
 
-from moorings_core.terminal.plans import counted
+from moorings_core.base.terminal.plans import counted
 from moorings_labs import temporary
 from moorings_labs.host import kubectl_program
 from moorings_labs.lifecycle import lab_lifecycle

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_labs.cluster import Cluster, CommandFailed
 from moorings_labs.lab import Lab
 from moorings_labs.temporary import MOORINGS

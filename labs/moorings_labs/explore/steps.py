@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
+from moorings_core.base.values.durations import flag_seconds
 from moorings_core.swaps.choice import Choice, Section
-from moorings_core.values.durations import flag_seconds
 
 MAX_SECONDS = 3600
 Value = str | int | float | bool

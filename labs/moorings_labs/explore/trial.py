@@ -11,12 +11,12 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Self
 
+from moorings_core.base.patience import Deadline
+from moorings_core.base.polling import Attempts
+from moorings_core.base.suggestions import nearest
 from moorings_core.client.resources import NAMESPACES
-from moorings_core.patience import Deadline
-from moorings_core.polling import Attempts
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import name_of
-from moorings_core.suggestions import nearest
 from moorings_labs import journal
 from moorings_labs.access import api_objects
 from moorings_labs.cluster import Cluster

@@ -11,7 +11,7 @@ from dataclasses import asdict
 from functools import partial
 from subprocess import CompletedProcess
 
-from moorings_core.compatibility.moved_modules import names_moved_to
+from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.kernel.namespaces import call_in, own
 from moorings_core.ports.errors import MooringsError
 from moorings_labs import layout

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
 from moorings_core.config.cidr_checks import AGENT_PORT
 from moorings_labs.host import cgroups, doctor
 from moorings_labs.lab import Lab, LabError

@@ -7,9 +7,9 @@ from abc import abstractmethod
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from moorings_core.compatibility.moved_modules import names_moved_to
+from moorings_core.base.compatibility.moved_modules import names_moved_to
+from moorings_core.base.terminal.progress import say
 from moorings_core.kernel import filesystems
-from moorings_core.terminal.progress import say
 from moorings_labs.disks import filling, power, throttle, volumes
 from moorings_labs.disks.disk import Disk
 from moorings_labs.disks.watcher import Watcher

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from moorings_cni import nat_rules
 from moorings_cni.network_policy import static_rules
+from moorings_core.base.terminal.plan_review import TEXT_PREVIEW, Preview
+from moorings_core.base.terminal.plans import Method, PlanStep
 from moorings_core.kernel.nftables import libnftables
-from moorings_core.terminal.plan_review import TEXT_PREVIEW, Preview
-from moorings_core.terminal.plans import Method, PlanStep
 from moorings_labs.lab import Lab
 from moorings_proxy.ebpf import proxier as ebpf
 from moorings_proxy.ipvs import ruleset as ipvs

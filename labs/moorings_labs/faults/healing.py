@@ -6,7 +6,7 @@ import asyncio
 import re
 from collections.abc import Collection
 
-from moorings_core.terminal.progress import say
+from moorings_core.base.terminal.progress import say
 from moorings_labs.lab import Lab, LabError
 from moorings_labs.lifecycle import lab_lifecycle
 from moorings_labs.lifecycle.locks import faults_locked

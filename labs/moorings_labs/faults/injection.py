@@ -12,8 +12,8 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
+from moorings_core.base.terminal.progress import say
 from moorings_core.ports.errors import MooringsError
-from moorings_core.terminal.progress import say
 from moorings_labs.lab import Lab, LabError
 from moorings_labs.lifecycle import convergence
 from moorings_labs.lifecycle.locks import faults_locked

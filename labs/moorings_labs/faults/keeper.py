@@ -12,8 +12,8 @@ import time
 from contextlib import suppress
 from dataclasses import replace
 
+from moorings_core.base.terminal.progress import say
 from moorings_core.ports.errors import MooringsError
-from moorings_core.terminal.progress import say
 from moorings_labs.access import api_snapshot
 from moorings_labs.lab import Lab, find_lab
 from moorings_labs.layout import FAULT_KEEPER

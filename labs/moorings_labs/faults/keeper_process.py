@@ -6,7 +6,7 @@ import os
 import subprocess
 import sys
 
-from moorings_core.restarts import code_stamp
+from moorings_core.clusters.restarts import code_stamp
 from moorings_labs import layout as layouts
 from moorings_labs.layout import FAULT_KEEPER, Layout
 from moorings_labs.lifecycle.locks import faults_locked

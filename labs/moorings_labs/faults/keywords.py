@@ -6,7 +6,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Annotated, TypedDict
 
-from moorings_core.values.durations import flag_seconds, with_unit
+from moorings_core.base.values.durations import flag_seconds, with_unit
 
 MAX_SKEW_SECONDS = 20 * 365 * 86400
 MAX_DURATION_DAYS = 30

@@ -6,8 +6,8 @@ import time
 from dataclasses import asdict
 from datetime import UTC, datetime
 
+from moorings_core.base.terminal.output import Row
 from moorings_core.ports.cluster import Timing
-from moorings_core.terminal.output import Row
 from moorings_labs.lab import Lab
 from moorings_labs.links.shaper import Shaper
 

@@ -8,10 +8,10 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TypeVar
 
-from moorings_core.polling import poll
+from moorings_core.base.polling import poll
+from moorings_core.base.terminal.plan_review import TEXT_PREVIEW, Preview
+from moorings_core.base.terminal.plans import Method, PlanStep
 from moorings_core.ports.losses import Loss, LossKind, ObjectName
-from moorings_core.terminal.plan_review import TEXT_PREVIEW, Preview
-from moorings_core.terminal.plans import Method, PlanStep
 from moorings_labs.host import cgroups
 from moorings_labs.lab import Lab, LabError, LabTimeout, NoSuchNode
 from moorings_labs.node import node_processes

@@ -9,7 +9,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Literal
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
 from moorings_labs.lab import Lab, LabError
 
 MAX_ENDED = 1000

@@ -10,7 +10,7 @@ import re
 from collections.abc import Collection
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core.base import programs
 
 from . import host_packages
 

@@ -17,7 +17,7 @@ from functools import partial
 from importlib.util import find_spec
 from pathlib import Path
 
-from moorings_core import extras, programs
+from moorings_core.base import extras, programs
 from moorings_core.config.backends import check, installed, load
 from moorings_core.config.needs import DeclaredNeed, all_needs, real_root_for
 from moorings_core.config.parameters import declaration
@@ -200,7 +200,7 @@ def _faketime() -> str:
 
 
 def _restic() -> str:
-    from moorings_core.volume_copy.backups import restic
+    from moorings_core.volumes.copier.backups import restic
 
     try:
         restic.find()

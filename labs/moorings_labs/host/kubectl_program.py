@@ -6,7 +6,7 @@ import shutil
 import sys
 from pathlib import Path
 
-from moorings_core import extras
+from moorings_core.base import extras
 from moorings_core.ports.errors import MooringsError
 
 

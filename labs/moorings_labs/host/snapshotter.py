@@ -10,7 +10,7 @@ import functools
 import tempfile
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_labs import layout
 from moorings_labs.rootless import mode as rootless
 

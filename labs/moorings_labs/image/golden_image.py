@@ -13,8 +13,8 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-from moorings_core import programs
-from moorings_core.polling import poll
+from moorings_core.base import programs
+from moorings_core.base.polling import poll
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.runtime import SHIM_GROUP
 from moorings_labs import layout

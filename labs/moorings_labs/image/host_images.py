@@ -9,7 +9,7 @@ import re
 import shutil
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.ports.errors import MooringsError
 from moorings_labs.rootless import outside
 

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import IO
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.ports.errors import MooringsError
 from moorings_labs.host import busybox
 

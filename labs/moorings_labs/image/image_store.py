@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
 from moorings_core.config.lab_manifests import is_image_file, looks_like_path
 from moorings_labs.layout import Layout
 

@@ -16,9 +16,9 @@ from ipaddress import ip_address
 import dns.exception
 import dns.resolver
 
+from moorings_core.base.polling import Attempts
 from moorings_core.client import resources
 from moorings_core.kernel.namespaces import call_in
-from moorings_core.polling import Attempts
 from moorings_labs import endpoints, name_grammar
 from moorings_labs.access import api_objects
 from moorings_labs.endpoints import Endpoint

@@ -10,18 +10,18 @@ import shutil
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
+from moorings_core.base.component_helpers.node_removal import Placement
+from moorings_core.base.terminal.plan_review import Review
+from moorings_core.base.terminal.plans import Method, Plan, PlanStep
+from moorings_core.base.terminal.progress import say, step
 from moorings_core.client import drain
 from moorings_core.client.http import HttpClient
-from moorings_core.component_helpers.node_removal import Placement
+from moorings_core.clusters.nodes import node_removal
+from moorings_core.clusters.nodes.node_names import check_node, next_name
 from moorings_core.config import published_ports
 from moorings_core.config.topology_checks import placement_problem
-from moorings_core.operations.nodes import node_removal
-from moorings_core.operations.nodes.node_names import check_node, next_name
 from moorings_core.ports.cluster import LabNode
 from moorings_core.ports.losses import Loss, LossKind, ObjectName, Waiver
-from moorings_core.terminal.plan_review import Review
-from moorings_core.terminal.plans import Method, Plan, PlanStep
-from moorings_core.terminal.progress import say, step
 from moorings_labs import platform_record
 from moorings_labs.disks import mounting, power
 from moorings_labs.disks.disk import Disk

@@ -9,11 +9,11 @@ from collections.abc import AsyncIterator, Iterable, Sequence
 from contextlib import asynccontextmanager, suppress
 from datetime import UTC, datetime
 
-from moorings_core import patience, release
+from moorings_core.base import patience, release
+from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.client import problem_reports
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import LEASES, NODES
-from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.config.cidr_checks import AGENT_PORT
 from moorings_core.health.cluster_findings import version_of
 from moorings_core.kernel.namespaces import call_in

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Sequence
 from dataclasses import replace
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.client import kubeconfig
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NODES

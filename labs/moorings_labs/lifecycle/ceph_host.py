@@ -8,12 +8,12 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field, replace
 
-from moorings_core import atomic_files, programs
+from moorings_core.base import atomic_files, programs
+from moorings_core.base.terminal.progress import step
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NAMESPACES, SECRETS
 from moorings_core.ports.cluster import LabNode, StorageConfig
 from moorings_core.ports.errors import AlreadyExists
-from moorings_core.terminal.progress import step
 from moorings_csi.ceph import parameters
 from moorings_labs.ceph import daemons, setup
 from moorings_labs.ceph.daemons import Daemons

@@ -6,11 +6,11 @@ import ipaddress
 from datetime import UTC, datetime
 from pathlib import Path
 
-from moorings_core import atomic_files
-from moorings_core.pki.authority import CA_DAYS, KUBELET_CLIENT, Authority
-from moorings_core.pki.kubeconfig import embedded_certificate, kubeconfig
-from moorings_core.pki.node_credentials import NodeCredentials
-from moorings_core.pki.validity import validity
+from moorings_core.base import atomic_files
+from moorings_core.base.pki.authority import CA_DAYS, KUBELET_CLIENT, Authority
+from moorings_core.base.pki.kubeconfig import embedded_certificate, kubeconfig
+from moorings_core.base.pki.node_credentials import NodeCredentials
+from moorings_core.base.pki.validity import validity
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.topology import MAIN_SWITCH
 from moorings_labs import cloud_process, platform_record
@@ -61,8 +61,8 @@ def _member(layout: Layout, name: str, address: str) -> None:
 
 def _share_keys(first: Path, *others: Path) -> None:
     """Each server would create keys of its own, and could then read neither the others' Secrets nor their tokens."""
-    from moorings_core.pki.encryption_keys import Keyring  # here: most labs have one server
-    from moorings_core.pki.jwt_keys import TokenSigner
+    from moorings_core.base.pki.encryption_keys import Keyring  # here: most labs have one server
+    from moorings_core.base.pki.jwt_keys import TokenSigner
 
     TokenSigner.load_or_create(first / "sa.key", "")
     Keyring.load_or_create(first / "encryption.json")

@@ -9,9 +9,9 @@ from functools import partial
 from moorings_core.config import load_text
 from moorings_core.config.needs import all_needs, needs_of
 from moorings_core.config.validation import validate
+from moorings_core.kubernetes.simulated_nodes.stage_loading import load_stages
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
-from moorings_core.simulated_nodes.stage_loading import load_stages
 from moorings_labs.egress import mode
 from moorings_labs.host import doctor
 from moorings_labs.node import etcd_member

@@ -7,11 +7,11 @@ import time
 from collections.abc import Collection, Iterator, Mapping
 from typing import NamedTuple
 
-from moorings_core.bird.sessions import HOLD
+from moorings_core.base.polling import Attempts
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NODES
 from moorings_core.kernel.wiring import process
-from moorings_core.polling import Attempts
+from moorings_core.network.bird.sessions import HOLD
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_labs.host import netns_exec
 from moorings_labs.lab import Lab, LabError, LabTimeout

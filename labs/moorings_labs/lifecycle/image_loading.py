@@ -7,10 +7,10 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from moorings_core import patience, programs
-from moorings_core.compatibility.moved_modules import names_moved_to
-from moorings_core.polling import poll
-from moorings_core.terminal.progress import say
+from moorings_core.base import patience, programs
+from moorings_core.base.compatibility.moved_modules import names_moved_to
+from moorings_core.base.polling import poll
+from moorings_core.base.terminal.progress import say
 from moorings_labs.disks.disk import Disk
 from moorings_labs.host import snapshotter
 from moorings_labs.image import image_archive, image_store

@@ -12,14 +12,17 @@ from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from moorings_core import atomic_files, patience
+from moorings_core.base import atomic_files, patience
+from moorings_core.base.polling import poll_async
+from moorings_core.base.terminal.plan_review import TEXT_PREVIEW, Preview
+from moorings_core.base.terminal.plans import Method, PlanStep, counted
+from moorings_core.base.terminal.progress import say, step
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NODES
 from moorings_core.config import load_text, with_lab
 from moorings_core.config.cidr_checks import AGENT_PORT
 from moorings_core.config.storage_choice import is_cloud_disks
 from moorings_core.config.validation import validate
-from moorings_core.polling import poll_async
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.cluster import ClusterConfig, LabNode, PublishedPort
 from moorings_core.ports.errors import ApiError, MooringsError
@@ -27,9 +30,6 @@ from moorings_core.ports.losses import Loss, LossKind, ObjectName
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.ports.sites import SITE
-from moorings_core.terminal.plan_review import TEXT_PREVIEW, Preview
-from moorings_core.terminal.plans import Method, PlanStep, counted
-from moorings_core.terminal.progress import say, step
 from moorings_labs import journal, platform_record
 from moorings_labs import layout as layouts
 from moorings_labs.access import api_port, kubeconfig_contexts, port_publishing, reachability
@@ -200,9 +200,9 @@ async def _publish_api(lab: Lab) -> None:
 
 
 async def _change(lab: Lab, text: str, timeout: float) -> None:
-    from moorings_core.operations.apply.execution import apply
-    from moorings_core.operations.apply.options import ApplyOptions
-    from moorings_core.terminal.plan_review import Review
+    from moorings_core.base.terminal.plan_review import Review
+    from moorings_core.clusters.apply.execution import apply
+    from moorings_core.clusters.apply.options import ApplyOptions
 
     from .lab_site import LabSite
 
@@ -397,7 +397,7 @@ def _prepare(name: str, text: str, config: ClusterConfig, platform: Platform | N
             state.save(layout)
         return find_lab(name)
     lab = find_lab(name)
-    from moorings_core.operations.apply.change_plan import require_possible  # here: a lab's first `up` changes no file
+    from moorings_core.clusters.apply.change_plan import require_possible  # here: a lab's first `up` changes no file
 
     from .lab_site import planned_changes
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_labs.ceph import daemons
 from moorings_labs.ceph.defaults import BACKENDS

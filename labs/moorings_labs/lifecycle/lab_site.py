@@ -10,21 +10,21 @@ from collections.abc import Collection, Sequence
 from dataclasses import replace
 from functools import partial
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
+from moorings_core.base.terminal.plans import PlanStep
+from moorings_core.base.terminal.progress import step
 from moorings_core.client.resources import NODES
+from moorings_core.clusters.apply import change_plan
+from moorings_core.clusters.apply.change_plan import ApplyMethod, PlannedChange
+from moorings_core.clusters.apply.processes import Process
+from moorings_core.clusters.apply.site import Site, Step
+from moorings_core.clusters.restarts.settings import OF_SERVERS, settings_of, with_settings
 from moorings_core.config import load_text
 from moorings_core.config.cidr_checks import AGENT_PORT
-from moorings_core.operations.apply import change_plan
-from moorings_core.operations.apply.change_plan import ApplyMethod, PlannedChange
-from moorings_core.operations.apply.processes import Process
-from moorings_core.operations.apply.site import Site, Step
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig, LabNode
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.simulation import REAL_NODES
-from moorings_core.restarts.settings import OF_SERVERS, settings_of, with_settings
-from moorings_core.terminal.plans import PlanStep
-from moorings_core.terminal.progress import step
 from moorings_labs import layout as layouts
 from moorings_labs import program_restart
 from moorings_labs.lab import Lab, find_lab

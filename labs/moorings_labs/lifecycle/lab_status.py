@@ -6,15 +6,15 @@ import asyncio
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 
+from moorings_core.base.component_helpers.node_conditions import takes_pods
+from moorings_core.base.terminal.progress import say
 from moorings_core.client.http import HttpClient
 from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import NODES, PODS
-from moorings_core.component_helpers.node_conditions import takes_pods
 from moorings_core.config import published_ports
 from moorings_core.ports.cluster import Timing
 from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.objects import Object
-from moorings_core.terminal.progress import say
 from moorings_labs import layout as layouts
 from moorings_labs.access import kubeconfig_contexts, port_publishing
 from moorings_labs.egress import control as egress

@@ -8,8 +8,8 @@ import time
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 
-from moorings_core.file_lock import exclusive, try_exclusive
-from moorings_core.polling import poll
+from moorings_core.base.file_lock import exclusive, try_exclusive
+from moorings_core.base.polling import poll
 from moorings_labs import layout as layouts
 from moorings_labs.lab import LabError, LabTimeout, no_such_lab
 

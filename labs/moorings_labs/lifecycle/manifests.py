@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from ipaddress import ip_network
 
 from moorings_cloud.metal.eligibility import Nodes
-from moorings_core import patience, programs
+from moorings_core.base import patience, programs
 from moorings_core.client.resources import EVENTS, PODS
 from moorings_core.ports.objects import Object
 from moorings_labs.access import api_objects, pod_reasons

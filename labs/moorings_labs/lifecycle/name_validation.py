@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import re
 
-from moorings_core.compatibility.moved_modules import names_moved_to
-from moorings_core.operations.nodes.node_names import BadName
+from moorings_core.base.compatibility.moved_modules import names_moved_to
+from moorings_core.clusters.nodes.node_names import BadName
 
 LAB = re.compile(r"[a-zA-Z0-9_][a-zA-Z0-9_.-]{0,127}")
 
@@ -29,4 +29,4 @@ def split_node(text: str) -> tuple[str | None, str]:
     return (lab, node) if slash else (None, node)
 
 
-__getattr__ = names_moved_to("moorings_core.operations.nodes.node_names")
+__getattr__ = names_moved_to("moorings_core.clusters.nodes.node_names")

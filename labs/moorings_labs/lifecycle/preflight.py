@@ -7,6 +7,7 @@ import socket
 from collections.abc import Sequence
 from ipaddress import IPv4Network, IPv6Network
 
+from moorings_core.base.terminal.progress import say
 from moorings_core.config import ConfigError, load_text
 from moorings_core.config.cidr_checks import node_ranges
 from moorings_core.config.errors import combine_errors
@@ -15,7 +16,6 @@ from moorings_core.config.value_checks import stored_errors
 from moorings_core.config.yaml_reader import parse_document
 from moorings_core.kernel.rtnetlink import connect
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.terminal.progress import say
 from moorings_labs import layout as layouts
 from moorings_labs.layout import PREFIX, State
 from moorings_labs.rootless import mode as rootless
@@ -58,7 +58,7 @@ def check_topology(text: str, source: str) -> None:
 def _check_stages(text: str, source: str) -> None:
     """The server would start nevertheless, and only its log would say why no simulated node comes. Raises StageError."""
     if stages := load_text(text, source).lab.simulation.stages:
-        from moorings_core.simulated_nodes.stage_loading import load_stages
+        from moorings_core.kubernetes.simulated_nodes.stage_loading import load_stages
 
         load_stages(stages)
 

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.kernel.mounts import mount_table
 from moorings_core.ports.errors import MooringsError
 from moorings_labs.disks.disk import Disk, disks_of

@@ -6,9 +6,9 @@ import re
 from collections.abc import Sequence
 from pathlib import Path
 
-from moorings_core import atomic_files, programs
-from moorings_core.bird.daemon import program
+from moorings_core.base import atomic_files, programs
 from moorings_core.kernel.nftables import libnftables
+from moorings_core.network.bird.daemon import program
 from moorings_labs.lab import Lab, LabError
 from moorings_labs.layout import Layout
 from moorings_labs.networking import network, router_configuration

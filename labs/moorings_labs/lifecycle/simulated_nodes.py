@@ -5,18 +5,18 @@ from __future__ import annotations
 import asyncio
 import time
 
-from moorings_core import patience
+from moorings_core.base import patience
+from moorings_core.base.supervise import until
 from moorings_core.client.http import HttpClient
 from moorings_core.client.informer import Informer
 from moorings_core.client.paging import PAGE, pages_of
 from moorings_core.client.resources import NODES
+from moorings_core.kubernetes.simulated_nodes.node_objects import OWNER
+from moorings_core.kubernetes.simulated_nodes.outages import reach
 from moorings_core.ports.client import Delete
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import SIMULATED
-from moorings_core.simulated_nodes.node_objects import OWNER
-from moorings_core.simulated_nodes.outages import reach
-from moorings_core.supervise import until
 from moorings_labs.lab import Lab, LabTimeout
 
 from .lab_status import is_ready

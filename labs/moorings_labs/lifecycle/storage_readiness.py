@@ -11,15 +11,15 @@ from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
-from moorings_core import patience
+from moorings_core.base import patience
+from moorings_core.base.component_helpers.csi_nodes import capacity_test, drivers_by_node
+from moorings_core.base.terminal.progress import say
 from moorings_core.client.resources import CSI_DRIVERS, CSI_NODES, CSI_STORAGE_CAPACITIES, NODES, STORAGE_CLASSES
-from moorings_core.component_helpers.csi_nodes import capacity_test, drivers_by_node
 from moorings_core.config.storage_choice import ERROR
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
-from moorings_core.terminal.progress import say
 
 POLL_SECONDS, POLL_SECONDS_PER_NODE = 0.05, 0.015
 STORAGE_SECONDS = 30.0

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from moorings_core.bird.daemon import check_installed
 from moorings_core.config.errors import ConfigError
 from moorings_core.config.yaml_reader import Cursor
+from moorings_core.network.bird.daemon import check_installed
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_labs.host import kubectl_program

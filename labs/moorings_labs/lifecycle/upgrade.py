@@ -6,12 +6,12 @@ import asyncio
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from moorings_core import patience
+from moorings_core.base import patience
+from moorings_core.base.polling import Attempts
+from moorings_core.base.terminal.progress import step
+from moorings_core.clusters.restarts import code_stamp
 from moorings_core.config.cidr_checks import AGENT_PORT
-from moorings_core.polling import Attempts
-from moorings_core.restarts import code_stamp
-from moorings_core.store import active_store
-from moorings_core.terminal.progress import step
+from moorings_core.kubernetes.store import active_store
 from moorings_labs import platform_record, program_restart
 from moorings_labs.access.port_publishing import FORWARDER
 from moorings_labs.lab import Lab, LabError

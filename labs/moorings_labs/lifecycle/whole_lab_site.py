@@ -8,18 +8,18 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from moorings_core.base.terminal.plan_review import Review
+from moorings_core.base.terminal.plans import Method, PlanStep
 from moorings_core.client.drain import read_placement
+from moorings_core.clusters.apply import change_plan
+from moorings_core.clusters.apply.change_plan import ApplyMethod, PlannedChange
+from moorings_core.clusters.apply.site import NoCluster, NotRunning, Step
 from moorings_core.config import with_lab
 from moorings_core.config.diff import Change
 from moorings_core.config.lab_manifests import with_absolute_manifests
-from moorings_core.operations.apply import change_plan
-from moorings_core.operations.apply.change_plan import ApplyMethod, PlannedChange
-from moorings_core.operations.apply.site import NoCluster, NotRunning, Step
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig, LabNode
 from moorings_core.ports.losses import Waiver
-from moorings_core.terminal.plan_review import Review
-from moorings_core.terminal.plans import Method, PlanStep
 from moorings_labs import layout as layouts
 from moorings_labs.egress import control as egress
 from moorings_labs.egress import settings as egress_settings

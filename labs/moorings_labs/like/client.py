@@ -9,7 +9,7 @@ from ipaddress import ip_address, ip_network
 from pathlib import Path
 
 from moorings_cloud.allow_from import REHEARSAL
-from moorings_core.component_helpers.probe_pods import LAB_IMAGE
+from moorings_core.base.component_helpers.probe_pods import LAB_IMAGE
 from moorings_core.ports.machines import MachinesConfig, SshConfig
 from moorings_labs.layout import Layout
 from moorings_labs.node import platform_environment, seed

@@ -5,7 +5,7 @@ from __future__ import annotations
 import threading
 from contextlib import suppress
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
 from moorings_labs.cloud_process import InstanceReport, Report
 from moorings_labs.faults import cloud as cloud_faults
 from moorings_labs.lab import Lab, LabError, find_lab

@@ -7,14 +7,14 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from importlib.util import find_spec
 
-from moorings_core import extras, patience, programs
+from moorings_core.base import extras, patience, programs
+from moorings_core.base.terminal.progress import step
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NODES
 from moorings_core.config.lab_topology import BORDER
 from moorings_core.ports.cluster import ClusterConfig, PublishedPort
 from moorings_core.ports.machines import MachinesConfig
 from moorings_core.ports.simulation import REAL_NODES
-from moorings_core.terminal.progress import step
 from moorings_labs import cloud_process
 from moorings_labs.lab import Lab, LabError, LabTimeout, find_lab
 from moorings_labs.lifecycle import lab_lifecycle

@@ -13,8 +13,8 @@ import time
 from collections.abc import Callable
 from dataclasses import replace
 
+from moorings_core.base.log import get_logger, setup_logging
 from moorings_core.kernel.namespaces import call_in, enter
-from moorings_core.log import get_logger, setup_logging
 from moorings_core.ports.errors import MooringsError
 from moorings_labs import cloud_process
 from moorings_labs.lab import Lab, find_lab

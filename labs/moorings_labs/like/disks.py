@@ -10,7 +10,7 @@ import threading
 from collections.abc import Mapping
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.kernel import loop_devices
 from moorings_csi.disks import noise
 from moorings_labs.host.volume_loops import CLOUD_DISKS

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_labs.lab import Lab
 from moorings_labs.layout import Layout
 from moorings_labs.networking.network import NETNS, NetworkError

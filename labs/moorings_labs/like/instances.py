@@ -12,7 +12,7 @@ import json
 from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
 from moorings_core.ports.cluster import LabNode
 from moorings_labs import journal, platform_record
 from moorings_labs.image import golden_image

@@ -6,8 +6,8 @@ import asyncio
 import ssl
 from contextlib import suppress
 
-from moorings_core import atomic_files
-from moorings_core.pki.authority import CA_DAYS, Authority
+from moorings_core.base import atomic_files
+from moorings_core.base.pki.authority import CA_DAYS, Authority
 from moorings_labs.layout import Layout
 from moorings_labs.node import platform_environment
 from moorings_labs.node.platform_environment import API_PORT, GOOGLE_HOSTS

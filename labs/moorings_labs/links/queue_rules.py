@@ -9,7 +9,7 @@ from __future__ import annotations
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.kernel import arrival_times, namespaces, sysctl
 
 from .directions import Direction

@@ -11,9 +11,9 @@ import sys
 from contextlib import suppress
 from pathlib import Path
 
-from moorings_core import programs
-from moorings_core.polling import poll
-from moorings_core.restarts import code_stamp
+from moorings_core.base import programs
+from moorings_core.base.polling import poll
+from moorings_core.clusters.restarts import code_stamp
 
 from .directions import Counters
 from .ends import LinkError

@@ -7,11 +7,11 @@ from dataclasses import replace
 from functools import reduce
 from pathlib import Path
 
-from moorings_core.file_lock import exclusive
+from moorings_core.base.file_lock import exclusive
+from moorings_core.clusters.restarts import code_stamp
 from moorings_core.kernel import namespaces, rtnetlink
 from moorings_core.kernel.rtnetlink import emulation
 from moorings_core.ports.links import LinkProperties
-from moorings_core.restarts import code_stamp
 
 from . import detours, directions, netem, queue_rules, relay_client
 from .directions import Counters, Direction

@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 from collections.abc import Collection
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
 from moorings_core.ports.links import LinkProperties
 from moorings_labs.layout import Layout
 from moorings_labs.topology.model import Link, Topology

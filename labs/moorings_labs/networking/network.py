@@ -10,8 +10,8 @@ from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 
 from moorings_cni.transports.underlay import send_gratuitous_arp
-from moorings_core import programs
-from moorings_core.compatibility.moved_modules import names_moved_to
+from moorings_core.base import programs
+from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.kernel.namespaces import call_in, is_netns
 from moorings_core.kernel.rtnetlink import connect
 from moorings_core.kernel.rtnetlink.messages import delete_link

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from ipaddress import ip_interface
 
-from moorings_core.bird.sessions import HOLD
+from moorings_core.network.bird.sessions import HOLD
 from moorings_labs.topology.model import Device, Topology
 from moorings_labs.topology.routing import Path, Routing
 

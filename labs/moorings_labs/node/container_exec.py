@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from moorings_core import patience, programs
+from moorings_core.base import patience, programs
 from moorings_core.ports.errors import MooringsError
 from moorings_labs.host import oci_runtime
 from moorings_labs.layout import Layout

@@ -5,7 +5,7 @@ from __future__ import annotations
 import uuid
 from pathlib import Path
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
 from moorings_labs.layout import Layout
 
 DIRECTORY = "machine"

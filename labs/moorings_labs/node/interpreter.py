@@ -14,14 +14,14 @@ import sys
 from functools import partial
 from pathlib import Path
 
-from moorings_core import atomic_files, patience
+from moorings_core.base import atomic_files, patience
 from moorings_core.kernel import mounts
 
 from . import node_namespaces, node_processes
 from .node_files import NodePlan
 
 SCRIPT = "python"
-PRINT_STAMP = "from moorings_core.restarts import code_stamp; print(code_stamp.installed())"
+PRINT_STAMP = "from moorings_core.clusters.restarts import code_stamp; print(code_stamp.installed())"
 ANSWER_SECONDS = 30.0
 
 

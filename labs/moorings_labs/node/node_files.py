@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
 from moorings_core.ports import dns
 from moorings_core.ports.cluster import LabMount, LabNode
 from moorings_core.ports.topology import MAIN_SWITCH

@@ -11,9 +11,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
-from moorings_core import programs
+from moorings_core.base import programs
+from moorings_core.base.polling import Attempts
 from moorings_core.kernel import mounts, parent_death_signal
-from moorings_core.polling import Attempts
 from moorings_core.ports.errors import MooringsError
 from moorings_labs.host import cgroups
 from moorings_labs.layout import Layout

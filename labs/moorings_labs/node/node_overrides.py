@@ -6,7 +6,7 @@ import json
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
 from moorings_core.ports.cluster import ClusterConfig, LabNode
 from moorings_core.ports.links import LinkProperties
 from moorings_labs.layout import Layout

@@ -11,9 +11,9 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from moorings_core import atomic_files
-from moorings_core.polling import Attempts
-from moorings_core.restarts import code_stamp
+from moorings_core.base import atomic_files
+from moorings_core.base.polling import Attempts
+from moorings_core.clusters.restarts import code_stamp
 from moorings_labs.host import cgroups, process_tree
 from moorings_labs.layout import Layout
 from moorings_labs.rootless import mode as rootless

@@ -17,8 +17,8 @@ from pathlib import Path
 from typing import Any, NoReturn
 
 from moorings_core import cli
+from moorings_core.clusters.restarts import code_stamp
 from moorings_core.kernel import namespaces, parent_death_signal, process_title
-from moorings_core.restarts import code_stamp
 from moorings_labs.layout import Layout
 
 from . import node_init
@@ -28,7 +28,7 @@ from .node_processes import write_pid
 PRELOADED = (
     "moorings_core.cli.agent",
     "moorings_core.client.http2_pool",
-    "moorings_core.cri.remote_runtime",
+    "moorings_core.kubernetes.cri.remote_runtime",
     "moorings_cni.bgp",
     "moorings_cni.component",
     "moorings_cni.transports.vxlan",

@@ -10,7 +10,7 @@ import pwd
 from collections.abc import Mapping
 from pathlib import Path
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
 from moorings_labs.layout import Layout
 from moorings_labs.platform_record import DAEMON, Platform
 

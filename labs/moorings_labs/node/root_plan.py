@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import NotRequired, TypedDict
 from urllib.parse import quote
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
 from moorings_core.config import named_paths
 from moorings_core.kernel.mounts import Mount, mount_table
 from moorings_core.ports.cluster import LabMount

@@ -12,7 +12,7 @@ import sys
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from moorings_core import atomic_files, programs
+from moorings_core.base import atomic_files, programs
 from moorings_labs.layout import Layout
 
 PLACE = "/run/lab/seed"

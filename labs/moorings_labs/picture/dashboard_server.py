@@ -14,8 +14,8 @@ import secrets
 import time
 from collections.abc import Callable
 
-from moorings_core.http.message import Request, Response
-from moorings_core.http.server import HttpServer
+from moorings_core.base.http.message import Request, Response
+from moorings_core.base.http.server import HttpServer
 from moorings_core.ports.errors import MooringsError
 from moorings_labs.lab import Lab, LabError, find_lab
 from moorings_labs.rootless import outside

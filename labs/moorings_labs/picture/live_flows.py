@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import NamedTuple, cast
 
 from moorings_cni.flows.peer_names import NamedFlow
-from moorings_core.backoff import Backoff
+from moorings_core.base.backoff import Backoff
 from moorings_core.client.flows import reader
 from moorings_core.client.flows.selection import Selection
 from moorings_core.client.http import HttpClient

@@ -18,7 +18,7 @@ from moorings_labs.faults.records import FaultRecord
 from .scene import Scene, Tone, display_name, swap_title
 
 LOG_PROBLEM = re.compile(r"(?P<time>\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}) (?P<level>WARNING|ERROR|CRITICAL) \S+ (?P<text>.*)")
-"""The format of `moorings_core.log`, in local time"""
+"""The format of `moorings_core.base.log`, in local time"""
 MAX_LOG_LINES = 200
 
 

@@ -9,8 +9,8 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
-from moorings_core import programs
-from moorings_core.polling import Attempts, poll
+from moorings_core.base import programs
+from moorings_core.base.polling import Attempts, poll
 
 from .mode import RootlessError
 

@@ -11,7 +11,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from moorings_core.file_lock import exclusive
+from moorings_core.base.file_lock import exclusive
 from moorings_core.kernel import namespaces
 from moorings_labs import layout
 

@@ -15,7 +15,7 @@ import threading
 from contextlib import suppress
 from pathlib import Path
 
-from moorings_core.file_lock import exclusive
+from moorings_core.base.file_lock import exclusive
 
 from . import channel, delegation, namespace_set
 from .namespace_set import NamespaceSet

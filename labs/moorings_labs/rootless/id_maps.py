@@ -7,7 +7,7 @@ import pwd
 import shutil
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core.base import programs
 
 FILES = {"newuidmap": Path("/etc/subuid"), "newgidmap": Path("/etc/subgid")}
 COUNT = 65536

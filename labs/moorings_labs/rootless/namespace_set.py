@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NoReturn
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.kernel import mounts, namespaces
 
 from . import channel, delegation, id_maps, mode

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import get_args
 
-from moorings_core.terminal.output import UNLIMITED, aligned
+from moorings_core.base.terminal.output import UNLIMITED, aligned
 
 from .destinations import parse_port, split_port
 from .result import Outcome

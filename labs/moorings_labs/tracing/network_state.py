@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.kernel.nftables.rule_trace import RuleEvent
 from moorings_labs.endpoints import Endpoint
 from moorings_labs.topology.model import Link, Topology

@@ -17,7 +17,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 
-from moorings_core.polling import Attempts
+from moorings_core.base.polling import Attempts
 
 from .packets import ECHO_REQUEST, HEADER_BYTES, ICMP, icmp_error
 from .result import Outcome

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import Literal
 
-from moorings_core.terminal.output import aligned, printable
+from moorings_core.base.terminal.output import aligned, printable
 
 Outcome = Literal["reached", "refused", "dropped"]
 Cause = Literal[

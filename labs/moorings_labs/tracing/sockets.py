@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from contextlib import ExitStack
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.kernel import bpf
 from moorings_core.kernel.namespaces import call_in
 from moorings_labs.endpoints import Endpoint

@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Any
 
+from moorings_core.client.admin_client import with_client
 from moorings_core.client.tracing import explanation, queries
 from moorings_core.client.tracing.requests import Passage, Request
-from moorings_core.operations.admin_client import with_client
 from moorings_labs import endpoints
 from moorings_labs.endpoints import Endpoint
 from moorings_labs.lab import Lab

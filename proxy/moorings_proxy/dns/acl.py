@@ -11,7 +11,7 @@ import socket
 import time
 from collections.abc import Callable, Iterable
 
-from moorings_core.log import get_logger
+from moorings_core.base.log import get_logger
 
 log = get_logger(__name__)
 OpenSocket = Callable[[int, int], socket.socket]

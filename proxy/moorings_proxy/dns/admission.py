@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from ipaddress import ip_address
 
-from moorings_core import dns_answers
+from moorings_core.base import dns_answers
 from moorings_core.client.flows.dns_observers import observers
 
 from . import upstream_answers, wire

@@ -14,13 +14,13 @@ from pathlib import Path
 from socket import AF_INET, AF_INET6, SO_REUSEADDR, SOCK_STREAM, SOL_SOCKET, socket
 from typing import Any
 
-from moorings_core import dns_answers
+from moorings_core.base import dns_answers
+from moorings_core.base.http.pages import PLAIN, listen
+from moorings_core.base.log import get_logger
+from moorings_core.base.monitoring.metrics import Metric
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICES
 from moorings_core.config.resolv_conf import Upstream, parse_upstreams
-from moorings_core.http.pages import PLAIN, listen
-from moorings_core.log import get_logger
-from moorings_core.monitoring.metrics import Metric
 from moorings_core.ports import dns
 from moorings_core.ports.cluster import DnsConfig
 from moorings_core.ports.dns import NAME, NAMESPACE, SERVICE_NAME, EndpointRole, cluster_dns_ip, service

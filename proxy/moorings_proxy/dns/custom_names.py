@@ -10,8 +10,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from ipaddress import ip_address
 
-from moorings_core.limits import MAX_DNS_ALIASES
-from moorings_core.values.dns_patterns import MAX_NAME, WILDCARD, best_match, is_within, rewritten
+from moorings_core.base.limits import MAX_DNS_ALIASES
+from moorings_core.base.values.dns_patterns import MAX_NAME, WILDCARD, best_match, is_within, rewritten
 
 from . import wire
 from .service_records import REVERSE, TTL, LookupResult, Zone

@@ -14,8 +14,8 @@ from collections import OrderedDict
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
+from moorings_core.base.log import get_logger
 from moorings_core.config.resolv_conf import Upstream
-from moorings_core.log import get_logger
 
 from . import upstream_answers, wire
 from .upstream_answers import UpstreamAnswer

@@ -11,8 +11,8 @@ from dataclasses import replace
 from functools import partial
 from typing import Protocol
 
+from moorings_core.base.values.dns_patterns import parents
 from moorings_core.config.resolv_conf import Upstream
-from moorings_core.values.dns_patterns import parents
 
 from . import upstream_answers, wire
 from .forward import Forwarder, NoUpstreamAnswer

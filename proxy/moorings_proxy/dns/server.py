@@ -9,10 +9,10 @@ import socket
 from collections import Counter
 from collections.abc import Sequence
 
-from moorings_core import dns_answers
+from moorings_core.base import dns_answers
+from moorings_core.base.limits import MAX_DNS_TCP_CONNECTIONS, MAX_DNS_TCP_CONNECTIONS_PER_CLIENT, MAX_DNS_WAITING_QUERIES
+from moorings_core.base.log import get_logger
 from moorings_core.client.flows.dns_observers import observers
-from moorings_core.limits import MAX_DNS_TCP_CONNECTIONS, MAX_DNS_TCP_CONNECTIONS_PER_CLIENT, MAX_DNS_WAITING_QUERIES
-from moorings_core.log import get_logger
 
 from . import admission, socket_activation, wire
 from .acl import ClientAcl, OpenSocket

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import struct
 
-from moorings_core.limits import MAX_DNS_PIPELINED_QUERIES
+from moorings_core.base.limits import MAX_DNS_PIPELINED_QUERIES
 
 from . import admission, wire
 from .resolver import Resolver

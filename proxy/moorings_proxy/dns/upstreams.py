@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from pathlib import Path
 
+from moorings_core.base.log import get_logger
 from moorings_core.config.resolv_conf import SYSTEMD_RESOLVED, Upstream, parse_upstreams, read_resolv_conf, upstream_resolv_conf
-from moorings_core.log import get_logger
 
 log = get_logger(__name__)
 

@@ -9,7 +9,7 @@ import sysconfig
 from functools import cache
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.kernel import bpf
 from moorings_core.kernel.open_file_limit import with_initial_limit
 from moorings_core.ports.proxy import ProxyError

@@ -12,8 +12,8 @@ import struct
 from collections.abc import Collection, Mapping, Sequence
 from socket import AF_INET, AF_INET6, inet_pton
 
+from moorings_core.base.log import get_logger
 from moorings_core.kernel.bpf import Map
-from moorings_core.log import get_logger
 from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import Endpoint, ServiceEntry
 from moorings_proxy.endpoint_slots import EndpointSlots, of_family

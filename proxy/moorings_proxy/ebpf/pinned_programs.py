@@ -12,8 +12,8 @@ from contextlib import suppress
 from pathlib import Path
 from types import MappingProxyType
 
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import bpf
-from moorings_core.log import get_logger
 from moorings_core.ports.proxy import ProxyError
 
 from . import compiler

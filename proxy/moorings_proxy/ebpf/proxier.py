@@ -7,13 +7,13 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
 
+from moorings_core.base.log import get_logger
+from moorings_core.base.threads import run_to_completion
 from moorings_core.kernel import bpf, sock_diag
 from moorings_core.kernel.namespaces import call_in, own
 from moorings_core.kernel.nftables import wire
-from moorings_core.log import get_logger
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.proxy import Delta, ProxyError, ProxySettings, Table
-from moorings_core.threads import run_to_completion
 from moorings_proxy.nftables.family_table import FamilyTable
 from moorings_proxy.nftables.proxier import INLINE, NftablesProxy
 from moorings_proxy.nftables.ruleset import Ruleset

@@ -11,8 +11,8 @@ from collections.abc import Collection, Sequence
 from ipaddress import collapse_addresses, ip_network
 from socket import inet_aton
 
+from moorings_core.base.log import get_logger
 from moorings_core.kernel.nftables import Batch, Commands, Connection, NftablesError, SetSpec, wire
-from moorings_core.log import get_logger
 
 from .ruleset import TABLE
 

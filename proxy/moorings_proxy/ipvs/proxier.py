@@ -7,12 +7,12 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 
+from moorings_core.base.threads import run_to_completion
 from moorings_core.kernel.ipvs import Ipvs, IpvsMissing
 from moorings_core.kernel.nftables import Batch, Commands, Connection, wire
 from moorings_core.kernel.nftables.element_diff import Element
 from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import Delta, ProxyError, ProxySettings, ServiceEntry, Table
-from moorings_core.threads import run_to_completion
 from moorings_proxy.nftables.family_table import FamilyTable
 from moorings_proxy.nftables.proxier import NftablesProxy
 from moorings_proxy.nftables.service_elements import Rendered, VirtualServer

@@ -8,9 +8,9 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from itertools import islice
 
+from moorings_core.base.log import get_logger
 from moorings_core.kernel.nftables import Batch, BatchError, Commands, Connection, NftablesError
 from moorings_core.kernel.nftables.element_diff import Changes, Element, consume_difference, difference
-from moorings_core.log import get_logger
 from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import ProxyError, ProxySettings, ServiceEntry
 from moorings_proxy.packed_table import PackedTable

@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from moorings_core.base.log import get_logger
 from moorings_core.kernel.nftables import Commands, NftablesError
 from moorings_core.kernel.rtnetlink.monitor import IS_POD_LINK
-from moorings_core.log import get_logger
 
 from .chains import COMPLETE
 from .ruleset import Ruleset

@@ -8,13 +8,13 @@ from collections.abc import Iterable, Sequence
 from contextlib import ExitStack, closing
 from itertools import product
 
+from moorings_core.base.log import get_logger
+from moorings_core.base.threads import run_to_completion
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.conntrack import Conntrack
 from moorings_core.kernel.nftables import Commands, Monitor, connect, wire
-from moorings_core.log import get_logger
 from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import Delta, ProxySettings, ServiceEntry, Table
-from moorings_core.threads import run_to_completion
 from moorings_proxy import conntrack_limit
 from moorings_proxy.conntrack_cleanup import PROTOCOLS, Wanted, has_node_ports, stale, stale_attempts, suspects
 from moorings_proxy.packed_table import PackedTable

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from moorings_core.polling import Attempts
+from moorings_core.base.polling import Attempts
 from moorings_core.ports.proxy import InspectableProxy, Proxy, ProxyError
 
 DRAIN_SECONDS = 330.0

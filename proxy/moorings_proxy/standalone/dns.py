@@ -6,17 +6,17 @@ import asyncio
 from dataclasses import replace
 from pathlib import Path
 
+from moorings_core.base.log import RepeatFilter, get_logger
+from moorings_core.base.supervise import in_own_task
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import SERVICES
 from moorings_core.config.cluster_file import parse
 from moorings_core.config.yaml_documents import read
 from moorings_core.config.yaml_reader import parse_document
-from moorings_core.log import RepeatFilter, get_logger
 from moorings_core.ports import dns
 from moorings_core.ports.cluster import ServicesConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.node import NodeContext
-from moorings_core.supervise import in_own_task
 from moorings_proxy.dns.component import DnsComponent, create
 
 log = get_logger(__name__)

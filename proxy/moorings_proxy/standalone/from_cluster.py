@@ -7,9 +7,9 @@ import shutil
 from contextlib import suppress
 from pathlib import Path
 
+from moorings_core.base.supervise import until_stopped
 from moorings_core.ports.node import NodeContext
-from moorings_core.standalone.node import Host, NodePort, apply_removals, serve_node
-from moorings_core.supervise import until_stopped
+from moorings_core.processes.standalone.node import Host, NodePort, apply_removals, serve_node
 from moorings_core.swaps.services.node import ProxySwap
 from moorings_proxy.component import ProxyComponent
 

@@ -8,20 +8,20 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from moorings_core.base.http.pages import PLAIN, Page, listen
+from moorings_core.base.log import get_logger
+from moorings_core.base.supervise import until_stopped
 from moorings_core.client.http import HttpClient
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NODES, SERVICE_CIDRS
 from moorings_core.config.backends import check, load
-from moorings_core.http.pages import PLAIN, Page, listen
-from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig, ServicesConfig
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object, Resource
 from moorings_core.ports.proxy import Proxy, ProxySettings, StandaloneProxy
-from moorings_core.standalone.connection import connect
-from moorings_core.supervise import until_stopped
+from moorings_core.processes.standalone.connection import connect
 from moorings_proxy.component import ProxyComponent, ProxyObserver
 
 from .cleanup import clean_up

@@ -8,7 +8,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any
 
-from moorings_core.compatibility.backends import adapt
+from moorings_core.base.compatibility.backends import adapt
 from moorings_core.config import backends
 from moorings_core.ports.backend import Component, Preflight
 from moorings_core.ports.client import Client

@@ -9,7 +9,7 @@ from typing import Any, ClassVar, TypeVar
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 
 T = TypeVar("T")
 WITHIN = 30.0

@@ -7,8 +7,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from moorings_core.kubelet.csi.client import CsiClient, CsiError
-from moorings_core.protos import csi_pb2 as csi
+from moorings_core.base.protos import csi_pb2 as csi
+from moorings_core.kubernetes.kubelet.csi.client import CsiClient, CsiError
 
 Mode = csi.VolumeCapability.AccessMode
 MOUNT = csi.VolumeCapability(mount=csi.VolumeCapability.MountVolume(), access_mode=Mode(mode=Mode.SINGLE_NODE_WRITER))

@@ -12,9 +12,9 @@ from typing import Any, TypeVar
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
+from moorings_core.base.polling import Attempts
 from moorings_core.client.resources import ENDPOINT_SLICES, SERVICES
-from moorings_core.polling import Attempts
 from moorings_core.ports import dns
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext

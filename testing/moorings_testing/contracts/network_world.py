@@ -12,8 +12,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar, cast
 
-from moorings_core import patience, programs
-from moorings_core.polling import Attempts
+from moorings_core.base import patience, programs
+from moorings_core.base.polling import Attempts
 from moorings_core.ports.client import Client, WatchEvent
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig
 from moorings_core.ports.node import NodeContext

@@ -7,14 +7,14 @@ from collections.abc import AsyncIterator, Iterator
 from contextlib import aclosing, contextmanager
 from typing import Any, cast
 
-from moorings_core.api.access import bootstrap_policy
-from moorings_core.api.access.authorizer import UnionAuthorizer
-from moorings_core.api.access.node_authorizer import NODES, PREFIX, NodeAuthorizer
-from moorings_core.api.access.node_view import NodeIndexes
-from moorings_core.api.access.rbac import RbacAuthorizer
-from moorings_core.api.admission.extensions import node_secrets
-from moorings_core.api.admission.node_restriction import NodeRestriction
-from moorings_core.api.requests.context import User
+from moorings_core.kubernetes.api.access import bootstrap_policy
+from moorings_core.kubernetes.api.access.authorizer import UnionAuthorizer
+from moorings_core.kubernetes.api.access.node_authorizer import NODES, PREFIX, NodeAuthorizer
+from moorings_core.kubernetes.api.access.node_view import NodeIndexes
+from moorings_core.kubernetes.api.access.rbac import RbacAuthorizer
+from moorings_core.kubernetes.api.admission.extensions import node_secrets
+from moorings_core.kubernetes.api.admission.node_restriction import NodeRestriction
+from moorings_core.kubernetes.api.requests.context import User
 from moorings_core.ports.client import ObjectList, WatchEvent
 from moorings_core.ports.errors import Forbidden, ServiceUnavailable
 from moorings_core.ports.objects import Object, Resource

@@ -14,7 +14,7 @@ from socket import SO_LINGER, SOL_SOCKET
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.kernel.conntrack import Conntrack
 from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import Endpoint, Proxy, ServiceEntry, ServicePort

@@ -18,12 +18,12 @@ from typing import Any, ClassVar
 import pytest
 import pytest_asyncio
 
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.kernel import device_mapper, loop_devices, mounts
-from moorings_core.kubelet.csi.client import CsiClient, CsiError
+from moorings_core.kubernetes.kubelet.csi.client import CsiClient, CsiError
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.node import NodeContext
-from moorings_core.protos import csi_pb2 as csi
 from moorings_testing.waiting import until
 
 from .backends import check, make_storage

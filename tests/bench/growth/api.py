@@ -6,23 +6,23 @@ import asyncio
 from collections.abc import Callable, Iterator
 from functools import partial
 
-from moorings_core.api.access import attributes as access
-from moorings_core.api.access import bootstrap_policy
-from moorings_core.api.access.node_authorizer import NodeAuthorizer
-from moorings_core.api.access.node_view import NodeIndexes
-from moorings_core.api.admission import chain
-from moorings_core.api.admission.attributes import Attributes
-from moorings_core.api.admission.node_restriction import NodeRestriction
-from moorings_core.api.admission.plugin import ClusterView, PluginStep
-from moorings_core.api.cache.collection import Change, Stored
-from moorings_core.api.formats.json_body import deep_copy
-from moorings_core.api.reading.watches import Watcher, WatchOptions
-from moorings_core.api.requests.context import Context, User, WriteOptions
-from moorings_core.api.rest_storage import RestStorage
 from moorings_core.client.resources import LEASES, NODES, PODS, SERVICES
+from moorings_core.kubernetes.api.access import attributes as access
+from moorings_core.kubernetes.api.access import bootstrap_policy
+from moorings_core.kubernetes.api.access.node_authorizer import NodeAuthorizer
+from moorings_core.kubernetes.api.access.node_view import NodeIndexes
+from moorings_core.kubernetes.api.admission import chain
+from moorings_core.kubernetes.api.admission.attributes import Attributes
+from moorings_core.kubernetes.api.admission.node_restriction import NodeRestriction
+from moorings_core.kubernetes.api.admission.plugin import ClusterView, PluginStep
+from moorings_core.kubernetes.api.cache.collection import Change, Stored
+from moorings_core.kubernetes.api.formats.json_body import deep_copy
+from moorings_core.kubernetes.api.reading.watches import Watcher, WatchOptions
+from moorings_core.kubernetes.api.requests.context import Context, User, WriteOptions
+from moorings_core.kubernetes.api.rest_storage import RestStorage
+from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Resource, key_of
-from moorings_core.store.memory import MemoryStore
 
 from . import changes, cluster
 from .fake_api import FakeApi

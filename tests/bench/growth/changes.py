@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from functools import partial
 
 from moorings_core.client.resources import LEASES, NODES, PODS
-from moorings_core.controllers.daemonset_pods import node_of
+from moorings_core.kubernetes.controllers.daemonset_pods import node_of
 
 from . import cluster
 from .fake_api import FakeApi

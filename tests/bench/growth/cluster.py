@@ -10,11 +10,11 @@ import itertools
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from moorings_core.base.component_helpers.csi_names import CAPACITY_DRIVER, CAPACITY_MANAGER
 from moorings_core.client import resources as r
-from moorings_core.component_helpers.csi_names import CAPACITY_DRIVER, CAPACITY_MANAGER
-from moorings_core.controllers.controller_ref import reference_to
-from moorings_core.controllers.deployment_revisions import template_hash
-from moorings_core.controllers.job_pod_counts import INDEX, TRACKING
+from moorings_core.kubernetes.controllers.controller_ref import reference_to
+from moorings_core.kubernetes.controllers.deployment_revisions import template_hash
+from moorings_core.kubernetes.controllers.job_pod_counts import INDEX, TRACKING
 from moorings_core.ports.objects import Object, Resource
 
 NAMESPACE, THEN, NOW = "d", "2029-12-31T00:00:00Z", "2030-01-01T00:00:00Z"

@@ -17,11 +17,11 @@ from types import SimpleNamespace
 from unittest.mock import Mock, patch
 
 from moorings_core.client.resources import NODES, PODS
-from moorings_core.controllers.framework import Cache, Controller, ControllerLoop, Result, View, Watch, WorkKey
+from moorings_core.kubernetes.controllers.framework import Cache, Controller, ControllerLoop, Result, View, Watch, WorkKey
 from moorings_core.ports.cluster import ClusterConfig, ServerConfig
 from moorings_core.ports.feature_gates import GENERIC_WORKLOAD
 from moorings_core.ports.objects import Key, Resource
-from moorings_core.server.main import controller_manager
+from moorings_core.processes.server.main import controller_manager
 from tests.unit.controllers.simulator import START, Silent
 
 from . import changes

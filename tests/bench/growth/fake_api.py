@@ -7,11 +7,11 @@ import itertools
 from collections import defaultdict, deque
 from collections.abc import AsyncIterator, Sequence
 
+from moorings_core.base.values.quantity import to_milli
 from moorings_core.client.resources import PODS, RESOURCE_QUOTAS
 from moorings_core.ports.client import Create, Delete, ObjectList, Patch, WatchEvent, Write
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, NotFound
 from moorings_core.ports.objects import Key, Object, Resource, key_of
-from moorings_core.values.quantity import to_milli
 from tests.unit.controllers.simulator import merge
 
 from . import cluster

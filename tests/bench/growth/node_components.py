@@ -16,8 +16,8 @@ from moorings_cloud.metal import announcer, layer2, speaker
 from moorings_cloud.metal.heartbeat import ENTRIES, Claims, encode
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import ENDPOINT_SLICES, SERVICES
-from moorings_core.csi_sidecars import driver_assignment
 from moorings_core.kernel.rtnetlink import Link
+from moorings_core.kubernetes.csi_sidecars import driver_assignment
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object, key_of

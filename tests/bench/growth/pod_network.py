@@ -18,7 +18,7 @@ from moorings_cni.transports import routed, underlay, vxlan
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NETWORK_POLICIES, NODES, PODS
 from moorings_core.kernel import nftables, rtnetlink
-from moorings_core.pod_network import transport_keeper
+from moorings_core.network import transport_keeper
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig
 from moorings_core.ports.network import ACCEPTS, ERROR, SENDS, VTEP_MAC, NetworkError
 from moorings_core.ports.node import NodeContext

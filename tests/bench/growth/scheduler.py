@@ -21,10 +21,10 @@ from moorings_core.client.resources import (
     RESOURCE_SLICES,
     STORAGE_CLASSES,
 )
-from moorings_core.controllers.controller_ref import reference_to
+from moorings_core.kubernetes.controllers.controller_ref import reference_to
+from moorings_core.kubernetes.scheduler.scheduler import Scheduler
+from moorings_core.kubernetes.scheduler.volumes.volume_binding import BOUND
 from moorings_core.ports.objects import Object
-from moorings_core.scheduler.scheduler import Scheduler
-from moorings_core.scheduler.volumes.volume_binding import BOUND
 from tests.unit.scheduler.dynamic_resources import objects as devices
 
 from . import changes, cluster

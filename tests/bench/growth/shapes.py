@@ -6,9 +6,9 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from typing import NamedTuple
 
+from moorings_core.base.limits import LARGE_CACHED_BYTES
 from moorings_core.client import resources as r
-from moorings_core.controllers.controller_ref import reference_to
-from moorings_core.limits import LARGE_CACHED_BYTES
+from moorings_core.kubernetes.controllers.controller_ref import reference_to
 from moorings_core.ports.objects import Object, Resource
 from tests.unit.controllers.fleets import FLEET_RESOURCE, FLEETS
 

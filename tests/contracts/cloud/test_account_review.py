@@ -9,12 +9,12 @@ import yaml
 
 from moorings_cloud.allow_from import REHEARSAL
 from moorings_cloud.aws.permissions import policy
-from moorings_core.operations.acceptance.trial_file import new_uid
-from moorings_core.operations.clusters import creation
-from moorings_core.operations.clusters.cluster_text import ClusterFile
-from moorings_core.operations.clusters.errors import StepFailed
-from moorings_core.operations.clusters.session import Options
-from moorings_core.terminal.plan_review import Review
+from moorings_core.base.terminal.plan_review import Review
+from moorings_core.clusters.acceptance.trial_file import new_uid
+from moorings_core.clusters.lifecycle import creation
+from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
+from moorings_core.clusters.lifecycle.errors import StepFailed
+from moorings_core.clusters.lifecycle.session import Options
 from moorings_labs.bundled.cluster_files import by_name
 from moorings_labs.clouds.aws import CREATOR_KEY, AwsDouble
 from moorings_labs.clouds.aws.account import LIMITS, NEW_ACCOUNT

@@ -9,7 +9,7 @@ from tests.unit.cloud.controlled import balanced, controlled, found, gone, reaso
 
 from moorings_cloud.controller.node_plan import has_taint
 from moorings_core.client.resources import NODES, SERVICES
-from moorings_core.operations.check.exposure import check_load_balancer
+from moorings_core.health.check.exposure import check_load_balancer
 from moorings_core.ports.cloud import UNINITIALIZED
 from moorings_core.ports.findings import Failed
 from moorings_labs.clouds.aws import AwsDouble

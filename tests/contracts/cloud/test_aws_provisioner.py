@@ -273,7 +273,7 @@ def test_an_instance_that_a_spot_request_launched_by_itself_is_named(aws, owner)
 @pytest.fixture
 def clock(aws, monkeypatch):
     """The provisioner's pauses pass on the double's clock."""
-    monkeypatch.setattr("moorings_core.polling.time", SimpleNamespace(monotonic=lambda: aws.now, sleep=aws.pass_time))
+    monkeypatch.setattr("moorings_core.base.polling.time", SimpleNamespace(monotonic=lambda: aws.now, sleep=aws.pass_time))
 
 
 def refuse_for(seconds, aws, monkeypatch, operation, code, text):

@@ -12,19 +12,19 @@ from botocore.config import Config
 
 from moorings_cloud.aws import backups as s3_backups
 from moorings_cloud.engine.rate_limit import RateLimiter
-from moorings_core.operations.clusters import deletion
-from moorings_core.operations.clusters.backup_bucket import BackupBucket
-from moorings_core.operations.clusters.cloud_machines import CloudMachines
-from moorings_core.operations.clusters.cluster_text import ClusterFile
-from moorings_core.operations.clusters.errors import Refused, StepFailed
-from moorings_core.operations.recovery.sources import read_source
-from moorings_core.operations.volumes.repositories import Address
+from moorings_core.base.terminal.plan_review import Review
+from moorings_core.clusters.lifecycle import deletion
+from moorings_core.clusters.lifecycle.backup_bucket import BackupBucket
+from moorings_core.clusters.lifecycle.cloud_machines import CloudMachines
+from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
+from moorings_core.clusters.lifecycle.errors import Refused, StepFailed
+from moorings_core.clusters.recovery.sources import read_source
+from moorings_core.clusters.store_backups.scheduled_backup import target_of
 from moorings_core.ports.buckets import BucketUnavailable
 from moorings_core.ports.cluster import BackupsConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.losses import Waiver
-from moorings_core.server.scheduled_backup import target_of
-from moorings_core.terminal.plan_review import Review
+from moorings_core.volumes.commands.repositories import Address
 from moorings_labs.clouds.aws import CREATOR_KEY, SERVER_KEY, AwsDouble
 from moorings_labs.clouds.gce import CREATOR, SERVER, Caller, GceDouble
 

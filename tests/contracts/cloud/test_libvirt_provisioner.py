@@ -23,8 +23,8 @@ from moorings_cloud.libvirt.disks import LibvirtDisks
 from moorings_cloud.libvirt.domains import parse_domain
 from moorings_cloud.libvirt.machine_definition import SPARE_PORTS
 from moorings_cloud.libvirt.provisioning.provisioner import LibvirtProvisioner
+from moorings_core.clusters.lifecycle.cluster_text import ClusterFile, completed
 from moorings_core.config.cluster_file import load_text
-from moorings_core.operations.clusters.cluster_text import ClusterFile, completed
 from moorings_core.ports.disks import DiskRequest
 from moorings_core.ports.provisioning import ProvisioningContext
 from moorings_testing.waiting import until

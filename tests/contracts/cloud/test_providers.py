@@ -7,8 +7,8 @@ from tests.unit.cloud.controlled import addresses, balanced, found, given
 from tests.unit.cloud.test_cloud_swap import choose, served, uses
 
 from moorings_cloud.controller import service_sync
-from moorings_core.api.apiextensions import backend_swap_crd
 from moorings_core.config import with_cloud
+from moorings_core.swaps.api import backend_swap_crd
 from moorings_core.swaps.cloud import server as cloud_swap
 from moorings_labs.clouds.aws import AwsDouble
 from moorings_labs.clouds.gce import GceDouble

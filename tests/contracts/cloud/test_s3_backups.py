@@ -5,9 +5,9 @@ import pytest
 from moto.server import ThreadedMotoServer
 
 from moorings_cloud.aws.client import make_client
+from moorings_core.clusters.store_backups.scheduled_backup import target_of
 from moorings_core.ports.cluster import BackupsConfig
 from moorings_core.ports.errors import MooringsError
-from moorings_core.server.scheduled_backup import target_of
 
 
 @pytest.fixture

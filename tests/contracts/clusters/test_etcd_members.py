@@ -10,14 +10,14 @@ from http.client import HTTPSConnection
 
 import pytest
 
-from moorings_core import patience, programs
+from moorings_core.base import patience, programs
+from moorings_core.clusters.lifecycle.errors import StepFailed
+from moorings_core.clusters.lifecycle.etcd_membership import Members
+from moorings_core.clusters.lifecycle.host_facts import read_facts
+from moorings_core.clusters.lifecycle.hosts import Host, Target
+from moorings_core.clusters.lifecycle.server_data import set_aside
+from moorings_core.clusters.lifecycle.ssh import PREAMBLE, ScriptFailed
 from moorings_core.config import load_text
-from moorings_core.operations.clusters.errors import StepFailed
-from moorings_core.operations.clusters.etcd_membership import Members
-from moorings_core.operations.clusters.host_facts import read_facts
-from moorings_core.operations.clusters.hosts import Host, Target
-from moorings_core.operations.clusters.server_data import set_aside
-from moorings_core.operations.clusters.ssh import PREAMBLE, ScriptFailed
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(600)]
 MEMBERS = Members(load_text(""), "uid")

@@ -5,7 +5,7 @@ import socket
 from contextlib import asynccontextmanager
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_testing.waiting import until
 
 from .world import LOOPBACK, NGINX, _listens

@@ -9,7 +9,7 @@ import grpc
 import pytest
 from aiohttp import web
 
-from moorings_core.pki.authority import Authority
+from moorings_core.base.pki.authority import Authority
 from moorings_testing.waiting import until
 
 from .echo import H2c, echo

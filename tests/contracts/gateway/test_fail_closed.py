@@ -6,9 +6,9 @@ import ssl
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
+from moorings_core.base.pki.authority import Authority
 from moorings_core.client.resources import SERVICES
-from moorings_core.pki.authority import Authority
 from moorings_gateway.resources import GATEWAYS, INGRESSES, PREFIX
 from moorings_testing.waiting import until
 

@@ -12,8 +12,8 @@ import httpx
 import pytest
 from aiohttp import web
 
+from moorings_core.base.pki.authority import Authority
 from moorings_core.client.resources import ENDPOINT_SLICES, SECRETS
-from moorings_core.pki.authority import Authority
 from moorings_gateway.haproxy.process import Process
 from moorings_gateway.haproxy.slot_kinds import PLAIN
 from moorings_gateway.resources import GROUP, INGRESSES

@@ -7,9 +7,9 @@ import httpx
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
+from moorings_core.base.monitoring.metrics import render
+from moorings_core.base.pki.authority import Authority
 from moorings_core.client.resources import CONFIG_MAPS, SECRETS, SERVICES
-from moorings_core.monitoring.metrics import render
-from moorings_core.pki.authority import Authority
 from moorings_core.ports.gateway import INGRESS_SERVICE, LOCAL_CA, NAMESPACE
 from moorings_gateway.haproxy.access_log import AccessLog
 from moorings_gateway.resources import INGRESSES, PREFIX

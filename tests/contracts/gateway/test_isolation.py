@@ -11,7 +11,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
-from moorings_core import problems
+from moorings_core.base import problems
 from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, NODES, SECRETS, SERVICES
 from moorings_core.ports.gateway import INGRESS_SERVICE, LOCAL_CA, NAMESPACE
 from moorings_gateway.haproxy import maps

@@ -8,7 +8,7 @@ from aiohttp import web
 from h2 import events
 from h2.connection import ConnectionState, H2Connection
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES
 from moorings_testing.waiting import until
 

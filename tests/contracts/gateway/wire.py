@@ -5,7 +5,7 @@ import json
 from contextlib import closing, suppress
 from dataclasses import dataclass
 
-from moorings_core import patience
+from moorings_core.base import patience
 
 from .world import LOOPBACK
 

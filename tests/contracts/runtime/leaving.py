@@ -3,7 +3,7 @@
 import asyncio
 import sys
 
-from moorings_core.kubelet.streams.remote_command import Channels, Upstream
+from moorings_core.kubernetes.kubelet.streams.remote_command import Channels, Upstream
 
 AT_ONCE = 10
 

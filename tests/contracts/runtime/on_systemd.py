@@ -5,9 +5,9 @@ import json
 import sys
 from pathlib import Path
 
-from moorings_core.cri.remote_runtime import CriRuntime
-from moorings_core.kubelet.cgroup_drivers import CONTROL, ROOT, driver
-from moorings_core.kubelet.cgroups import PodCgroups
+from moorings_core.kubernetes.cri.remote_runtime import CriRuntime
+from moorings_core.kubernetes.kubelet.cgroup_drivers import CONTROL, ROOT, driver
+from moorings_core.kubernetes.kubelet.cgroups import PodCgroups
 from moorings_core.ports.runtime import POD_UID, ContainerSpec, Namespaces, Resources, SandboxSpec
 from moorings_labs.image.image_archive import DEMO
 

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_labs.host import cgroups, oci_runtime
 from moorings_labs.image import golden_image, image_archive
 from moorings_labs.node.node_files import PRIVATE

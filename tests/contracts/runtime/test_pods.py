@@ -10,27 +10,27 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core.api.local_client import LocalClient
-from moorings_core.api.requests.context import SYSTEM
-from moorings_core.api.rest_storage import RestStorage
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import EVENTS, NAMESPACES, NODES, PODS, SERVICE_ACCOUNTS
-from moorings_core.cri.orphaned_sandboxes import running_shims
-from moorings_core.cri.remote_runtime import CriRuntime
-from moorings_core.kubelet.cgroup_drivers import ROOT, is_unified
-from moorings_core.kubelet.csi.csi_driver_lister import CsiDriverLister
-from moorings_core.kubelet.csi.driver_registration import PluginWatcher
-from moorings_core.kubelet.csi.node_stage_publish import CsiMounter
-from moorings_core.kubelet.dns_config import ClusterDns
-from moorings_core.kubelet.image_manager import ImageManager
-from moorings_core.kubelet.image_pull_secrets import PullSecrets
-from moorings_core.kubelet.pod_state import PodSettings
-from moorings_core.kubelet.pod_workers import PodWorkers
-from moorings_core.kubelet.volumes.image_volumes import ImageVolumes
-from moorings_core.kubelet.volumes.volume_manager import VolumeManager
+from moorings_core.kubernetes.api.local_client import LocalClient
+from moorings_core.kubernetes.api.requests.context import SYSTEM
+from moorings_core.kubernetes.api.rest_storage import RestStorage
+from moorings_core.kubernetes.cri.orphaned_sandboxes import running_shims
+from moorings_core.kubernetes.cri.remote_runtime import CriRuntime
+from moorings_core.kubernetes.kubelet.cgroup_drivers import ROOT, is_unified
+from moorings_core.kubernetes.kubelet.csi.csi_driver_lister import CsiDriverLister
+from moorings_core.kubernetes.kubelet.csi.driver_registration import PluginWatcher
+from moorings_core.kubernetes.kubelet.csi.node_stage_publish import CsiMounter
+from moorings_core.kubernetes.kubelet.dns_config import ClusterDns
+from moorings_core.kubernetes.kubelet.image_manager import ImageManager
+from moorings_core.kubernetes.kubelet.image_pull_secrets import PullSecrets
+from moorings_core.kubernetes.kubelet.pod_state import PodSettings
+from moorings_core.kubernetes.kubelet.pod_workers import PodWorkers
+from moorings_core.kubernetes.kubelet.volumes.image_volumes import ImageVolumes
+from moorings_core.kubernetes.kubelet.volumes.volume_manager import VolumeManager
+from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.cluster import ClusterConfig, Timing
 from moorings_core.ports.errors import BadRequest
-from moorings_core.store.memory import MemoryStore
 from moorings_labs.image.image_archive import DEMO
 from moorings_testing import waiting
 

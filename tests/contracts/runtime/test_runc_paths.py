@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from moorings_core.kubelet.cgroup_drivers import Cgroupfs, Systemd
+from moorings_core.kubernetes.kubelet.cgroup_drivers import Cgroupfs, Systemd
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="runc needs root")
 FORMAT = "expected cgroupsPath to be of format"

@@ -8,14 +8,14 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.config.backends import installed
-from moorings_core.kubelet.cgroup_drivers import ROOT, driver, is_unified
-from moorings_core.kubelet.cgroups import PodCgroups
-from moorings_core.kubelet.handlers import HandlerRunner
-from moorings_core.kubelet.pleg import PodLifecycleEventGenerator
-from moorings_core.kubelet.pod_actions import ProbeView
-from moorings_core.kubelet.probes import ContainerProbes
+from moorings_core.kubernetes.kubelet.cgroup_drivers import ROOT, driver, is_unified
+from moorings_core.kubernetes.kubelet.cgroups import PodCgroups
+from moorings_core.kubernetes.kubelet.handlers import HandlerRunner
+from moorings_core.kubernetes.kubelet.pleg import PodLifecycleEventGenerator
+from moorings_core.kubernetes.kubelet.pod_actions import ProbeView
+from moorings_core.kubernetes.kubelet.probes import ContainerProbes
 from moorings_core.ports.runtime import POD_UID, Resources, RuntimeFailure, RuntimeUnreachable
 from moorings_labs.host import doctor
 from moorings_labs.image.image_archive import DEMO

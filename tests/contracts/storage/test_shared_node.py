@@ -5,8 +5,8 @@ import os
 import pytest
 from tests.e2e.storage.driver_process import mount_capability
 
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.kernel import mounts
-from moorings_core.protos import csi_pb2 as csi
 from moorings_csi.errors import NameTaken
 from moorings_csi.shared_node import SharedNode
 

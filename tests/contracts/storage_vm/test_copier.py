@@ -4,8 +4,8 @@ import os
 from contextlib import closing
 from itertools import pairwise
 
-from moorings_core.volume_copy.rounds import Copy
-from moorings_core.volume_copy.target import LocalTarget
+from moorings_core.volumes.copier.rounds import Copy
+from moorings_core.volumes.copier.target import LocalTarget
 from moorings_csi import luks
 from moorings_csi.lvm.pool import LvmPool
 from moorings_csi.records import VolumeRecord

@@ -8,8 +8,8 @@ from types import SimpleNamespace
 
 import pytest
 
+from moorings_core.clusters.uninstall import devices
 from moorings_core.kernel import block_devices, device_mapper, mounts
-from moorings_core.operations.uninstall import devices
 from moorings_csi import luks
 from moorings_csi.disks import disk_filesystem, noise
 from moorings_csi.errors import FailedPrecondition

@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 
-from moorings_core import problems
+from moorings_core.base import problems
 from moorings_core.kernel import loop_devices
 from moorings_csi.lvm import monitor
 from moorings_csi.lvm.pool import LvmPool

@@ -2,9 +2,9 @@
 
 from dataclasses import dataclass
 
+from moorings_core.base.pki.encryption_keys import Keyring
 from moorings_core.config import backends
-from moorings_core.pki.encryption_keys import Keyring
-from moorings_core.store.encryption import EncryptedStore
+from moorings_core.kubernetes.store.encryption import EncryptedStore
 
 PREFIXES = ["a", "k1", "key", "p/"]
 

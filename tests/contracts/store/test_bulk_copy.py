@@ -4,13 +4,13 @@ import os
 
 import pytest
 
+from moorings_core.kubernetes.store import backup
+from moorings_core.kubernetes.store.etcd.bulk_copy import split_transactions
+from moorings_core.kubernetes.store.etcd.group_commit import MAX_TRANSACTION_BYTES
+from moorings_core.kubernetes.store.etcd.store import EtcdStore
+from moorings_core.kubernetes.store.sqlite import SqliteStore
+from moorings_core.kubernetes.store.verification import verified_archive
 from moorings_core.ports.store import StoreEvent, UnfinishedCopy, ValueTooLarge, open_for_copy
-from moorings_core.store import backup
-from moorings_core.store.etcd.bulk_copy import split_transactions
-from moorings_core.store.etcd.group_commit import MAX_TRANSACTION_BYTES
-from moorings_core.store.etcd.store import EtcdStore
-from moorings_core.store.sqlite import SqliteStore
-from moorings_core.store.verification import verified_archive
 from moorings_testing.small_disk import small_disk
 
 LARGE = [20_000] * 300 + [1 << 20] * 4 + [100] * 300
@@ -31,7 +31,7 @@ def test_transactions_are_bounded_by_bytes_and_operations():
 
 
 async def test_large_objects_are_restored_into_etcd(shared_etcd, tmp_path, monkeypatch):
-    monkeypatch.setattr("moorings_core.store.etcd.store.PAGE_FIRST", 7)  # they are read back in pages of several sizes
+    monkeypatch.setattr("moorings_core.kubernetes.store.etcd.store.PAGE_FIRST", 7)  # they are read back in pages of several sizes
     store = await EtcdStore.open(tmp_path, {"endpoints": shared_etcd.endpoint, "prefix": "large"})
     changes = objects()
     await backup.restore({"revision": 5000}, changes, store)

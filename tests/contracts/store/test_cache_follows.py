@@ -2,11 +2,11 @@
 
 import asyncio
 
-from moorings_core import patience
-from moorings_core.api.cache.watch_cache import WatchCache, store_key
+from moorings_core.base import patience
+from moorings_core.kubernetes.api.cache.watch_cache import WatchCache, store_key
+from moorings_core.kubernetes.store.etcd.store import EtcdStore
 from moorings_core.ports.objects import Key
 from moorings_core.ports.store import DeleteRecord, PutRecord
-from moorings_core.store.etcd.store import EtcdStore
 
 
 def put(name):

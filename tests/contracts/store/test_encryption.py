@@ -5,11 +5,11 @@ import json
 
 import pytest
 
-from moorings_core import patience
-from moorings_core.pki.encryption_keys import BadKeyring, Keyring, add_key
+from moorings_core.base import patience
+from moorings_core.base.pki.encryption_keys import BadKeyring, Keyring, add_key
+from moorings_core.kubernetes.store.encryption import MARK, CorruptValue, EncryptedStore, KeyMissing
+from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.store import DeleteRecord, PutRecord
-from moorings_core.store.encryption import MARK, CorruptValue, EncryptedStore, KeyMissing
-from moorings_core.store.memory import MemoryStore
 
 SECRET, PLAIN = "core/secrets/x/a", "core/pods/x/a"
 

@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 from aetcd import rpc
 
-from moorings_core.release import UnknownFormat
-from moorings_core.store.etcd.store import EtcdStore
-from moorings_core.store.etcd.versions import UnsupportedEtcd, is_durable
+from moorings_core.base.release import UnknownFormat
+from moorings_core.kubernetes.store.etcd.store import EtcdStore
+from moorings_core.kubernetes.store.etcd.versions import UnsupportedEtcd, is_durable
 from tests.support.etcd_process import Etcd, program
 
 

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
+from moorings_core.kubernetes.store.etcd.store import EtcdStore
+from moorings_core.kubernetes.store.etcd.versions import is_reliable
 from moorings_core.ports.store import PutRecord, StoreUnavailable
-from moorings_core.store.etcd.store import EtcdStore
-from moorings_core.store.etcd.versions import is_reliable
 from tests.support.etcd_process import CURRENT, Etcd, program
 from tests.support.relay import Relay
 

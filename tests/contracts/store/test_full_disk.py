@@ -8,16 +8,16 @@ import sys
 
 import pytest
 
-from moorings_core import patience
-from moorings_core.api.server import ApiServer, ServerOptions
+from moorings_core.base import patience
+from moorings_core.base.pki.jwt_keys import TokenSigner
 from moorings_core.client.resources import CONFIG_MAPS
-from moorings_core.pki.jwt_keys import TokenSigner
+from moorings_core.kubernetes.api.server import ApiServer, ServerOptions
+from moorings_core.kubernetes.store.sqlite import SqliteStore
+from moorings_core.kubernetes.store.sqlite_writer import CHECKPOINT_ROWS
 from moorings_core.ports.client import Create
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ServiceUnavailable
 from moorings_core.ports.store import PutRecord, StoreUnavailable
-from moorings_core.store.sqlite import SqliteStore
-from moorings_core.store.sqlite_writer import CHECKPOINT_ROWS
 from moorings_testing.small_disk import small_disk
 
 
@@ -57,7 +57,7 @@ class Writes:
 PROGRAM = """
 import asyncio, json, os, pathlib, sys
 from moorings_core.ports.store import PutRecord
-from moorings_core.store.sqlite import SqliteStore
+from moorings_core.kubernetes.store.sqlite import SqliteStore
 
 async def main():
     store = await SqliteStore.open(pathlib.Path(sys.argv[1]), {})

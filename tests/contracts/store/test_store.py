@@ -10,8 +10,12 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.config.backends import installed
+from moorings_core.kubernetes.store.etcd.connection import InvalidEtcdParameters
+from moorings_core.kubernetes.store.etcd.store import EtcdStore
+from moorings_core.kubernetes.store.memory import MemoryStore
+from moorings_core.kubernetes.store.sqlite import CorruptStore, SqliteStore
 from moorings_core.ports.store import (
     DeleteRecord,
     PreconditionFailed,
@@ -19,10 +23,6 @@ from moorings_core.ports.store import (
     StoreUnavailable,
     write_problem,
 )
-from moorings_core.store.etcd.connection import InvalidEtcdParameters
-from moorings_core.store.etcd.store import EtcdStore
-from moorings_core.store.memory import MemoryStore
-from moorings_core.store.sqlite import CorruptStore, SqliteStore
 from moorings_testing.contracts.store import StoreContract, changes
 from tests.support.etcd_process import Etcd
 

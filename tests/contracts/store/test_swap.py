@@ -7,13 +7,13 @@ import threading
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
+from moorings_core.kubernetes.store import swap
+from moorings_core.kubernetes.store.etcd.store import EtcdStore
+from moorings_core.kubernetes.store.memory import MemoryStore
+from moorings_core.kubernetes.store.sqlite import SqliteStore
+from moorings_core.kubernetes.store.swap import StoreSwapRefused, SwappableStore
 from moorings_core.ports.store import DeleteRecord, PreconditionFailed, PutRecord, StoreUnavailable
-from moorings_core.store import swap
-from moorings_core.store.etcd.store import EtcdStore
-from moorings_core.store.memory import MemoryStore
-from moorings_core.store.sqlite import SqliteStore
-from moorings_core.store.swap import StoreSwapRefused, SwappableStore
 
 numbers = itertools.count()
 PAIRS = [("sqlite", "etcd"), ("etcd", "sqlite"), ("sqlite", "sqlite"), ("memory", "etcd"), ("etcd", "etcd")]

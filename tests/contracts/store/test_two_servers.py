@@ -3,13 +3,13 @@
 import orjson
 import pytest
 
-from moorings_core import patience
-from moorings_core.api.requests.context import MASTERS, User
-from moorings_core.api.server import ApiServer, ServerOptions
-from moorings_core.http.message import Request
-from moorings_core.pki.jwt_keys import TokenSigner
+from moorings_core.base import patience
+from moorings_core.base.http.message import Request
+from moorings_core.base.pki.jwt_keys import TokenSigner
+from moorings_core.kubernetes.api.requests.context import MASTERS, User
+from moorings_core.kubernetes.api.server import ApiServer, ServerOptions
+from moorings_core.kubernetes.store.etcd.store import EtcdStore
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.store.etcd.store import EtcdStore
 from tests.support.relay import Relay
 
 MAPS = "/api/v1/namespaces/default/configmaps"

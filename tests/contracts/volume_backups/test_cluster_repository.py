@@ -2,10 +2,10 @@
 
 import pytest
 
-from moorings_core.operations.clusters.cluster_text import ClusterFile
-from moorings_core.operations.recovery.sources import open_repository, read_source, scheduled_backups
-from moorings_core.operations.volumes.repositories import Address, local_settings
+from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
+from moorings_core.clusters.recovery.sources import open_repository, read_source, scheduled_backups
 from moorings_core.ports.errors import MooringsError
+from moorings_core.volumes.commands.repositories import Address, local_settings
 from tests.e2e.backups.s3 import s3_double
 from tests.unit.recovery.backups import METAL
 

@@ -13,10 +13,10 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.kernel import mounts
-from moorings_core.volume_copy.backups import restic
-from moorings_core.volume_copy.backups.session import PRUNE_LOCK_SECONDS
+from moorings_core.volumes.copier.backups import restic
+from moorings_core.volumes.copier.backups.session import PRUNE_LOCK_SECONDS
 from tests.support.loop_filesystems import loop_device
 
 pytestmark = [pytest.mark.full_setup, pytest.mark.timeout(300), pytest.mark.skipif(os.geteuid() != 0, reason="needs root")]

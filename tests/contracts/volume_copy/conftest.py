@@ -4,8 +4,8 @@ from contextlib import closing
 
 import pytest
 
-from moorings_core.volume_copy.rounds import Copy
-from moorings_core.volume_copy.target import LocalTarget
+from moorings_core.volumes.copier.rounds import Copy
+from moorings_core.volumes.copier.target import LocalTarget
 from tests.support.loop_filesystems import filesystem
 
 

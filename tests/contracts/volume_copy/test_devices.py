@@ -10,10 +10,10 @@ import pytest
 
 from moorings_core.kernel import block_trace
 from moorings_core.kernel.block_trace import WriteTrace
-from moorings_core.volume_copy.errors import TargetFull, TargetUnfit
-from moorings_core.volume_copy.ranges import merged
-from moorings_core.volume_copy.rounds import Copy
-from moorings_core.volume_copy.target import LocalTarget
+from moorings_core.volumes.copier.errors import TargetFull, TargetUnfit
+from moorings_core.volumes.copier.ranges import merged
+from moorings_core.volumes.copier.rounds import Copy
+from moorings_core.volumes.copier.target import LocalTarget
 from tests.support.loop_filesystems import loop_device
 
 MIB = 1 << 20

@@ -9,10 +9,10 @@ from contextlib import ExitStack, closing
 
 import pytest
 
-from moorings_core.volume_copy import tree, tree_copy
-from moorings_core.volume_copy.errors import CopyFailed
-from moorings_core.volume_copy.rounds import Copy
-from moorings_core.volume_copy.target import LocalTarget
+from moorings_core.volumes.copier import tree, tree_copy
+from moorings_core.volumes.copier.errors import CopyFailed
+from moorings_core.volumes.copier.rounds import Copy
+from moorings_core.volumes.copier.target import LocalTarget
 
 from .writers import MIB, RandomWriter, create_files, slow_writes
 

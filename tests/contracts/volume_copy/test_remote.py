@@ -7,14 +7,14 @@ from contextlib import closing, suppress
 
 import pytest
 
-from moorings_core.limits import MAX_MOVER_HANDSHAKES
-from moorings_core.pki.authority import Authority
-from moorings_core.pki.node_credentials import NodeCredentials
-from moorings_core.volume_copy.errors import CopyFailed, CopyInterrupted
-from moorings_core.volume_copy.receiver import Receiver
-from moorings_core.volume_copy.remote import RemoteTarget
-from moorings_core.volume_copy.rounds import Copy
-from moorings_core.volume_copy.wire import Certificates
+from moorings_core.base.limits import MAX_MOVER_HANDSHAKES
+from moorings_core.base.pki.authority import Authority
+from moorings_core.base.pki.node_credentials import NodeCredentials
+from moorings_core.volumes.copier.errors import CopyFailed, CopyInterrupted
+from moorings_core.volumes.copier.receiver import Receiver
+from moorings_core.volumes.copier.remote import RemoteTarget
+from moorings_core.volumes.copier.rounds import Copy
+from moorings_core.volumes.copier.wire import Certificates
 from tests.support.loop_filesystems import described
 
 from .test_trees import fill

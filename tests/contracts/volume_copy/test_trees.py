@@ -12,10 +12,10 @@ from contextlib import closing, suppress
 
 import pytest
 
-from moorings_core.volume_copy import tree, tree_copy
-from moorings_core.volume_copy.errors import CopyFailed, CopyInterrupted, TargetFull
-from moorings_core.volume_copy.rounds import Copy
-from moorings_core.volume_copy.target import LocalTarget
+from moorings_core.volumes.copier import tree, tree_copy
+from moorings_core.volumes.copier.errors import CopyFailed, CopyInterrupted, TargetFull
+from moorings_core.volumes.copier.rounds import Copy
+from moorings_core.volumes.copier.target import LocalTarget
 from moorings_testing.small_disk import small_disk
 from tests.support.loop_filesystems import described, filesystem
 

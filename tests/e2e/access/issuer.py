@@ -13,7 +13,7 @@ from pathlib import Path
 import jwt
 from cryptography.hazmat.primitives.asymmetric import rsa
 
-from moorings_core.pki.authority import Authority
+from moorings_core.base.pki.authority import Authority
 
 
 class Issuer:

@@ -14,9 +14,9 @@ from typing import Any
 
 import yaml
 
-from moorings_core import patience
-from moorings_core.pki.authority import Authority
-from moorings_core.pki.kubeconfig import kubeconfig
+from moorings_core.base import patience
+from moorings_core.base.pki.authority import Authority
+from moorings_core.base.pki.kubeconfig import kubeconfig
 
 WAIT_SECONDS = 90.0
 KUBECTL = str(Path(sys.executable).with_name("kubectl"))

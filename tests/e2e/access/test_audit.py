@@ -11,7 +11,7 @@ import subprocess
 import pytest
 import yaml
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.client.http import HttpClient
 from tests.support.json_lines import written_records
 

@@ -8,7 +8,7 @@ import warnings
 
 import pytest
 
-from moorings_core.operations.cis.endpoints import accepts_old_tls
+from moorings_core.health.cis.endpoints import accepts_old_tls
 from moorings_labs.cluster import run
 
 from .server_process import Server

@@ -11,11 +11,11 @@ import pytest
 from click.testing import CliRunner
 
 from moorings_core import cli
+from moorings_core.client.admin_client import with_client
 from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import load
-from moorings_core.operations.access import grants
-from moorings_core.operations.access.objects import KEY, LABEL, NAMESPACE
-from moorings_core.operations.admin_client import with_client
+from moorings_core.clusters.access import grants
+from moorings_core.clusters.access.objects import KEY, LABEL, NAMESPACE
 from moorings_core.ports.errors import ServiceUnavailable
 from tests.support.dry_runs import plan_of
 

@@ -7,8 +7,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from moorings_core.csi_sidecars.create_volume import persistent_volume
-from moorings_core.protos import csi_pb2 as csi
+from moorings_core.base.protos import csi_pb2 as csi
+from moorings_core.kubernetes.csi_sidecars.create_volume import persistent_volume
 
 DRIVER = "image.csi.moorings.dev"
 CROWN = {"namespace": "vault", "name": "crown"}

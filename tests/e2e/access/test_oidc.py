@@ -11,9 +11,9 @@ import jwt
 import pytest
 from cryptography.hazmat.primitives.asymmetric import rsa
 
-from moorings_core import patience
-from moorings_core.api.access import oidc
-from moorings_core.api.access.service_account_tokens import TokenRejected
+from moorings_core.base import patience
+from moorings_core.kubernetes.api.access import oidc
+from moorings_core.kubernetes.api.access.service_account_tokens import TokenRejected
 from moorings_core.ports.cluster import OidcConfig
 
 from .issuer import Issuer

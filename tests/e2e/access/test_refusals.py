@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import pytest
 
-from moorings_core.scheme.protobuf_encoding import delimited
+from moorings_core.base.scheme.protobuf_encoding import delimited
 
 MB = 1 << 20
 DEFAULT = "/api/v1/namespaces/default"

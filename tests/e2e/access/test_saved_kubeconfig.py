@@ -6,13 +6,13 @@ import base64
 import pytest
 import yaml
 
-from moorings_core import atomic_files
-from moorings_core.operations.admin_client import with_client
-from moorings_core.operations.clusters.cluster_text import ClusterFile
-from moorings_core.operations.clusters.local_files import LocalFiles
-from moorings_core.operations.report import collection
-from moorings_core.operations.status.cluster_status import cluster_status
-from moorings_core.pki.authority import Authority
+from moorings_core.base import atomic_files
+from moorings_core.base.pki.authority import Authority
+from moorings_core.client.admin_client import with_client
+from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
+from moorings_core.clusters.lifecycle.local_files import LocalFiles
+from moorings_core.clusters.report import collection
+from moorings_core.health.cluster_status import cluster_status
 from tests.support.report_archive import files_of
 
 pytestmark = pytest.mark.slow

@@ -4,9 +4,9 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from moorings_core.pki.authority import Authority, Certificate
-from moorings_core.pki.kubeconfig import embedded_certificate, with_certificate
-from moorings_core.pki.validity import validity
+from moorings_core.base.pki.authority import Authority, Certificate
+from moorings_core.base.pki.kubeconfig import embedded_certificate, with_certificate
+from moorings_core.base.pki.validity import validity
 from tests.support.old_certificates import aged
 
 from .server_process import Server

@@ -12,9 +12,9 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from moorings_core import patience
-from moorings_core.pki.authority import Authority
-from moorings_core.pki.kubeconfig import kubeconfig
+from moorings_core.base import patience
+from moorings_core.base.pki.authority import Authority
+from moorings_core.base.pki.kubeconfig import kubeconfig
 from tests.gates.suite import ROOT
 
 from . import api_program

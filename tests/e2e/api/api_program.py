@@ -8,12 +8,12 @@ import time
 
 import uvloop
 
-from moorings_core.api.server import ApiServer, ServerOptions
+from moorings_core.base.log import setup_logging
+from moorings_core.base.pki.jwt_keys import TokenSigner
 from moorings_core.config import load_text
-from moorings_core.log import setup_logging
-from moorings_core.pki.jwt_keys import TokenSigner
-from moorings_core.server.main import tune_interpreter
-from moorings_core.store.sqlite import SqliteStore
+from moorings_core.kubernetes.api.server import ApiServer, ServerOptions
+from moorings_core.kubernetes.store.sqlite import SqliteStore
+from moorings_core.processes.server.main import tune_interpreter
 
 
 async def measure(file):
@@ -33,8 +33,8 @@ async def measure(file):
 
 
 def components(server):
-    from moorings_core.controllers.manager import Manager
-    from moorings_core.scheduler.scheduler import Scheduler
+    from moorings_core.kubernetes.controllers.manager import Manager
+    from moorings_core.kubernetes.scheduler.scheduler import Scheduler
 
     yield Manager(server.client("system:kube-controller-manager"), load_text("lab: {profile: fast}")).run
     yield Scheduler(server.client("system:kube-scheduler")).run

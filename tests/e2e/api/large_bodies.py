@@ -6,8 +6,8 @@ import json
 import re
 from typing import NamedTuple
 
-from moorings_core.api.formats.json_body import count_values
-from moorings_core.limits import MAX_EXPRESSIONS, MAX_OBJECT_VALUES
+from moorings_core.base.limits import MAX_EXPRESSIONS, MAX_OBJECT_VALUES
+from moorings_core.kubernetes.api.formats.json_body import count_values
 
 BODY = 3 * 1024 * 1024 - 1024
 JSON, YAML, PROTOBUF = "application/json", "application/yaml", "application/vnd.kubernetes.protobuf"

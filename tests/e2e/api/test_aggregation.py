@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core import patience
-from moorings_core.pki.authority import Authority
+from moorings_core.base import patience
+from moorings_core.base.pki.authority import Authority
 from moorings_testing.waiting import until
 
 GROUP = "meter.example.com"

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from moorings_core.limits import MAX_OBJECT_VALUES
+from moorings_core.base.limits import MAX_OBJECT_VALUES
 
 from .large_bodies import many
 from .raw_client import JSON, Client

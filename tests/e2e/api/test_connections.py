@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 
 from .raw_client import Client
 
@@ -19,8 +19,8 @@ MAPS = "/api/v1/namespaces/default/configmaps"
 AGENT = """
 import asyncio, pathlib, ssl, sys
 import uvloop
-from moorings_core.kubelet.request_auth import RequestAuthorizer
-from moorings_core.kubelet.server import AgentServer
+from moorings_core.kubernetes.kubelet.request_auth import RequestAuthorizer
+from moorings_core.kubernetes.kubelet.server import AgentServer
 
 async def main(root):
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

@@ -4,7 +4,7 @@ import json
 
 import yaml
 
-from moorings_core import patience
+from moorings_core.base import patience
 
 from .raw_client import Client
 

@@ -12,7 +12,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from moorings_core.scheme.kinds import built_in
+from moorings_core.base.scheme.kinds import built_in
 
 from .api_process import ApiProcess
 

@@ -6,7 +6,7 @@ import contextlib
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from moorings_core import patience
+from moorings_core.base import patience
 
 DEPLOYMENT = """
 apiVersion: apps/v1

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 
 from .api_process import ApiProcess
 from .large_bodies import CORE, JSON, MAPS, MERGE, PATCH, PODS, REVIEWS, SPACE, YAML, Case, custom, many, named

@@ -7,8 +7,8 @@ import json
 
 from prometheus_client.parser import text_string_to_metric_families
 
-from moorings_core import patience
-from moorings_core.scheme import protobuf_decoding
+from moorings_core.base import patience
+from moorings_core.base.scheme import protobuf_decoding
 
 from .raw_client import JSON, Client
 

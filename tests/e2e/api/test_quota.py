@@ -6,7 +6,7 @@ import asyncio
 
 import aiohttp
 
-from moorings_core import patience
+from moorings_core.base import patience
 
 from .raw_client import Client
 

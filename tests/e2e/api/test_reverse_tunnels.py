@@ -5,14 +5,14 @@ from contextlib import asynccontextmanager, closing, suppress
 
 import pytest
 
-from moorings_core.agent.nat_traversal import NatTraversal
-from moorings_core.agent.reverse_tunnels import ReverseTunnels
+from moorings_core.base.http.websocket_stream import upgrade_headers
+from moorings_core.base.pki.kubeconfig import kubeconfig
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NODES
-from moorings_core.http.websocket_stream import upgrade_headers
-from moorings_core.pki.kubeconfig import kubeconfig
 from moorings_core.ports.errors import BadRequest, Forbidden, NotFound
 from moorings_core.ports.sites import BEHIND_NAT, TUNNEL_PROTOCOL, TUNNELS, nat_address
+from moorings_core.processes.agent.nat_traversal import NatTraversal
+from moorings_core.processes.agent.reverse_tunnels import ReverseTunnels
 from moorings_testing import node, until
 
 pytestmark = pytest.mark.slow

@@ -8,21 +8,21 @@ from dataclasses import replace
 
 import pytest
 
-from moorings_core.agent.reverse_tunnels import ReverseTunnels
-from moorings_core.api.server import ApiServer, ServerOptions
+from moorings_core.base.http.message import Response
+from moorings_core.base.http.server import HttpServer
+from moorings_core.base.http.tls import serving_context
+from moorings_core.base.pki.authority import KUBELET_CLIENT, Authority
+from moorings_core.base.pki.jwt_keys import TokenSigner
+from moorings_core.base.pki.kubeconfig import SERVER_NAME, kubeconfig
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, PODS, SERVICE_ACCOUNTS
 from moorings_core.config import load_text
-from moorings_core.http.message import Response
-from moorings_core.http.server import HttpServer
-from moorings_core.http.tls import serving_context
-from moorings_core.pki.authority import KUBELET_CLIENT, Authority
-from moorings_core.pki.jwt_keys import TokenSigner
-from moorings_core.pki.kubeconfig import SERVER_NAME, kubeconfig
+from moorings_core.kubernetes.api.server import ApiServer, ServerOptions
+from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Key
 from moorings_core.ports.sites import BEHIND_NAT
-from moorings_core.store.memory import MemoryStore
+from moorings_core.processes.agent.reverse_tunnels import ReverseTunnels
 from moorings_testing import node
 
 from .test_reverse_tunnels import running

@@ -10,7 +10,7 @@ from contextlib import asynccontextmanager
 
 from aiohttp import web
 
-from moorings_core.pki.authority import Authority
+from moorings_core.base.pki.authority import Authority
 
 ALLOW = {"allowed": True}
 

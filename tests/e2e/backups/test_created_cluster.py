@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from moorings_core.volume_copy.backups import restic
+from moorings_core.volumes.copier.backups import restic
 from tests.e2e.clusters.metal import KUBELET, metal
 from tests.e2e.lab.test_storage import claim, pod
 

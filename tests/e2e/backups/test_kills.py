@@ -24,7 +24,7 @@ def stop_copiers(tenant, kind, attempt):
     def copiers():
         if task(tenant, kind).get("mover", {}).get("attempt") != attempt:
             return []
-        found = leak_check.processes_of(lab_id, "moorings_core.volume_copy")
+        found = leak_check.processes_of(lab_id, "moorings_core.volumes.copier")
         return found if len(found) == 1 else []  # until its exec, a child shows the same words
 
     lab_id = places.layout(tenant.lab).id

@@ -8,14 +8,14 @@ from contextlib import contextmanager
 import pytest
 import yaml
 
+from moorings_core.base.component_helpers.volume_marks import AWAITS_DATA
+from moorings_core.base.polling import poll
 from moorings_core.client.resources import BACKUP_REPOSITORIES, VOLUME_BACKUPS
-from moorings_core.component_helpers.pod_pauses import PAUSE
-from moorings_core.component_helpers.volume_marks import AWAITS_DATA
-from moorings_core.kubelet.cgroup_drivers import ROOT, is_unified
-from moorings_core.operations.volumes.repositories import new_object
-from moorings_core.polling import poll
+from moorings_core.kubernetes.kubelet.cgroup_drivers import ROOT, is_unified
 from moorings_core.ports.objects import annotations_of
-from moorings_core.volume_mover.freezer import GUARD, Freezer
+from moorings_core.volumes.commands.repositories import new_object
+from moorings_core.volumes.mover.freezer import GUARD, Freezer
+from moorings_core.volumes.pod_pauses import PAUSE
 from moorings_labs.host import leak_check
 from tests.e2e.lab import places
 from tests.e2e.lab.pods_support import NEVER_EVICTED

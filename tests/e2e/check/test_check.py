@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from moorings_core.operations.check.workspace import LIFETIME, RUN
+from moorings_core.health.check.workspace import LIFETIME, RUN
 from moorings_labs.pytest_plugin import temporary_lab
 
 from .running import check, not_ok, report_of, start_check

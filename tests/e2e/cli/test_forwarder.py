@@ -12,7 +12,7 @@ from contextlib import closing, contextmanager
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_labs.access import port_publishing
 
 HERE = "127.0.0.1"

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_labs.cluster import run
 from moorings_labs.image import golden_image, host_images, image_archive
 

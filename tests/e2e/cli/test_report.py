@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from moorings_core import release
+from moorings_core.base import release
 from moorings_labs.lab import find_lab
 from tests.e2e.lab.pods_support import config_map, container, pod, secret
 from tests.support.report_archive import files_of

@@ -10,9 +10,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from moorings_core import atomic_files
-from moorings_core.pki.authority import Authority
-from moorings_core.pki.kubeconfig import kubeconfig
+from moorings_core.base import atomic_files
+from moorings_core.base.pki.authority import Authority
+from moorings_core.base.pki.kubeconfig import kubeconfig
 from moorings_labs import layout
 from moorings_labs.access import kubeconfig_contexts
 from moorings_labs.access.kubeconfig_contexts import KubeconfigTarget
@@ -172,7 +172,7 @@ def test_a_change_made_under_the_lock_of_kubectl_is_awaited_and_kept(lab, tmp_pa
         file.write_text(MINE.replace("clusters:\n", "clusters:\n- {name: other, cluster: {server: 'https://192.0.2.2'}}\n"))
         lock.unlink()
 
-    monkeypatch.setattr("moorings_core.polling.time", SimpleNamespace(monotonic=time.monotonic, sleep=finish_the_other_change))
+    monkeypatch.setattr("moorings_core.base.polling.time", SimpleNamespace(monotonic=time.monotonic, sleep=finish_the_other_change))
     assert kubeconfig_contexts.add(lab, [place_of(file)]) == {}
     assert set(names(view(file), "clusters")) == {"prod", "other", "moorings-demo"}
 

@@ -7,10 +7,10 @@ from collections import Counter
 
 import pytest
 
+from moorings_core.base.pki.authority import Authority
+from moorings_core.base.pki.kubeconfig import kubeconfig
 from moorings_core.client import resources as r
 from moorings_core.client.http import HttpClient
-from moorings_core.pki.authority import Authority
-from moorings_core.pki.kubeconfig import kubeconfig
 from moorings_testing import builders as b
 from moorings_testing import until
 from tests.bench import api_servers

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core.operations.acceptance import STEPS
+from moorings_core.clusters.acceptance import STEPS
 from tests.e2e.recovery.sites import PATIENCE
 from tests.support.transcripts import Transcript
 

@@ -14,8 +14,8 @@ from .test_rehearsal import DIARY, Rehearsal
 pytestmark = [pytest.mark.lab, pytest.mark.cloud_labs, pytest.mark.long, pytest.mark.timeout(1500)]
 ENSURE_INFRASTRUCTURE = """
 import pathlib, sys
-from moorings_core.operations.clusters.cloud_machines import CloudMachines
-from moorings_core.operations.clusters.cluster_text import ClusterFile
+from moorings_core.clusters.lifecycle.cloud_machines import CloudMachines
+from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
 CloudMachines(ClusterFile.load(pathlib.Path(sys.argv[1]))).provisioner.ensure_infrastructure()
 """
 DELETE_INSTANCE = """

@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from moorings_core.component_helpers.probe_pods import LAB_IMAGE
+from moorings_core.base.component_helpers.probe_pods import LAB_IMAGE
 from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.netlab import behind_nat
 

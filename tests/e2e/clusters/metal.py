@@ -9,7 +9,7 @@ from pathlib import Path
 
 import yaml
 
-from moorings_core.operations.bundles.wheels import cache_directory
+from moorings_core.clusters.bundles.wheels import cache_directory
 from moorings_labs.cluster import Cluster, run
 from moorings_labs.image.image_archive import DEMO
 from moorings_labs.pytest_plugin import Watchdog

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import yaml
 
-from moorings_core import programs
-from moorings_core.operations.clusters import etcd
-from moorings_core.operations.clusters.cluster_text import ClusterFile
-from moorings_core.operations.clusters.session import Options, open_session
+from moorings_core.base import programs
+from moorings_core.clusters.lifecycle import etcd
+from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
+from moorings_core.clusters.lifecycle.session import Options, open_session
 from moorings_labs.cluster import run
 from moorings_labs.image.image_archive import DEMO
 

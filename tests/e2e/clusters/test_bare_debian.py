@@ -7,13 +7,13 @@ import subprocess
 
 import pytest
 
+from moorings_core.clusters.lifecycle import host_setup
+from moorings_core.clusters.lifecycle.host_checks import packages_for
+from moorings_core.clusters.lifecycle.host_facts import read_facts
+from moorings_core.clusters.lifecycle.hosts import Host, Target
+from moorings_core.clusters.lifecycle.releases import Bundles
+from moorings_core.clusters.lifecycle.ssh import Connection, ScriptFailed
 from moorings_core.config import load_text
-from moorings_core.operations.clusters import host_setup
-from moorings_core.operations.clusters.host_checks import packages_for
-from moorings_core.operations.clusters.host_facts import read_facts
-from moorings_core.operations.clusters.hosts import Host, Target
-from moorings_core.operations.clusters.releases import Bundles
-from moorings_core.operations.clusters.ssh import Connection, ScriptFailed
 from tests.e2e.install.debian_root import ENTER, DebianRoot
 from tests.support.installed import SYSTEM_PATH
 
@@ -51,7 +51,8 @@ async def test_packages_and_a_bundle_for_another_python_are_installed(tmp_path):
             await bundles.stage(host)
         upload.unlink()
         release = await bundles.stage(host)
-        imports = "import moorings_core.server.main, moorings_core.agent.main, moorings_core.scheduler.scheduler, re2, uvloop"
+        imports = "import moorings_core.processes.server.main, moorings_core.processes.agent.main"
+        imports += ", moorings_core.kubernetes.scheduler.scheduler, re2, uvloop"
         root.run(f"/opt/moorings/releases/{release}/bin/python -c '{imports}'", network=False)
     finally:
         subprocess.run(["rm", "-rf", "--one-file-system", root.path], check=True)

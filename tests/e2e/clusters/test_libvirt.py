@@ -16,8 +16,8 @@ import yaml
 
 from moorings_cloud.libvirt.machine_definition import default_template
 from moorings_cni import routes
-from moorings_core.component_helpers import probe_pods
-from moorings_core.operations.bundles.wheels import cache_directory
+from moorings_core.base.component_helpers import probe_pods
+from moorings_core.clusters.bundles.wheels import cache_directory
 from moorings_core.ports.provisioning import DEFAULT_USER
 from tests.support.own_libvirtd import Libvirtd, needed
 

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import yaml
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import (
     BINDINGS,

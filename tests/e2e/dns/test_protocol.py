@@ -13,7 +13,7 @@ import dns.rdataclass
 import dns.update
 import pytest
 
-from moorings_core.limits import MAX_DNS_TCP_CONNECTIONS_PER_CLIENT
+from moorings_core.base.limits import MAX_DNS_TCP_CONNECTIONS_PER_CLIENT
 from moorings_proxy.dns import forward
 from moorings_proxy.dns.forward import Forwarder
 from moorings_proxy.dns.resolver import Resolver

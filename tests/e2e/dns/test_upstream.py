@@ -14,7 +14,7 @@ import dns.rdatatype
 import pycares
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_proxy.dns.forward import Forwarder
 from moorings_proxy.dns.resolver import Resolver
 from moorings_proxy.dns.server import Server

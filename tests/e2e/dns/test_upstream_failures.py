@@ -8,7 +8,7 @@ import dns.message
 import dns.rcode
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.config.cluster_file import load_text
 from moorings_core.config.resolv_conf import parse_upstreams
 from moorings_core.ports.errors import MooringsError

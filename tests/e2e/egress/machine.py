@@ -10,7 +10,7 @@ import time
 from contextlib import contextmanager
 from pathlib import Path
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.kernel import namespaces
 from moorings_testing import builders
 from tests.support.installed import ROOT, SYSTEM_PATH

@@ -20,8 +20,8 @@ import dns.rdatatype
 import dns.rrset
 import jwt
 
+from moorings_core.base.pki.authority import Authority
 from moorings_core.kernel.namespaces import call_in
-from moorings_core.pki.authority import Authority
 
 from . import images
 from .machine import ROUTER

@@ -9,8 +9,8 @@ from xml.etree import ElementTree
 
 import pytest
 
-from moorings_core import patience
-from moorings_core.polling import poll
+from moorings_core.base import patience
+from moorings_core.base.polling import poll
 from moorings_labs import layout
 from moorings_labs.cluster import run
 from moorings_labs.host import leak_check

@@ -9,7 +9,7 @@ import sys
 import time
 from pathlib import Path
 
-from moorings_core import file_lock, patience
+from moorings_core.base import file_lock, patience
 from moorings_labs.cluster import CommandFailed, run
 from moorings_labs.host import cgroups
 from moorings_labs.image import golden_image

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from moorings_core.restarts.messages import CHECK, RESTART
+from moorings_core.clusters.restarts.messages import CHECK, RESTART
 from moorings_labs.cluster import CommandFailed, run
 from moorings_testing import until
 from tests.e2e.check.running import not_ok, report_of, start_check

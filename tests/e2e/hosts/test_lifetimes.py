@@ -10,9 +10,9 @@ from datetime import timedelta
 
 import pytest
 
-from moorings_core import patience
-from moorings_core.pki.authority import Authority
-from moorings_core.pki.node_credentials import NodeCredentials
+from moorings_core.base import patience
+from moorings_core.base.pki.authority import Authority
+from moorings_core.base.pki.node_credentials import NodeCredentials
 from moorings_labs.cluster import CommandFailed, run
 from tests.e2e.lab.pods_support import container, pod, secret
 from tests.support.old_certificates import aged

@@ -10,10 +10,10 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core.base.pki.authority import Authority
+from moorings_core.base.pki.node_credentials import NodeCredentials
+from moorings_core.base.pki.validity import validity
 from moorings_core.kernel.mounts import mount_table
-from moorings_core.pki.authority import Authority
-from moorings_core.pki.node_credentials import NodeCredentials
-from moorings_core.pki.validity import validity
 from moorings_labs.cluster import run
 from tests.support.old_certificates import aged
 

@@ -13,11 +13,11 @@ from dataclasses import replace
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
+from moorings_core.base.pki.trust_bundle import certificates_of
 from moorings_core.client import kubeconfig
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, NODES, PODS, SECRETS
-from moorings_core.pki.trust_bundle import certificates_of
 from moorings_core.ports.errors import ApiError, ServiceUnavailable, Unauthorized
 from moorings_labs.cluster import run
 from moorings_testing import pod, until

@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 
-from moorings_core.volume_copy.backups import restic
+from moorings_core.volumes.copier.backups import restic
 from tests.e2e.install.debian_root import DebianRoot
 
 pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.timeout(2400)]

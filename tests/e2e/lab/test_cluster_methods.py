@@ -5,7 +5,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_labs.access import api_connection, direct_apply, direct_get, direct_wait, direct_writes
 from moorings_labs.cluster import Cluster, CommandFailed, WaitTimeout
 

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core.cri import shared_shim
 from moorings_core.kernel import filesystems
+from moorings_core.kubernetes.cri import shared_shim
 from moorings_core.ports.cluster import UNCROWDED_NODES
 from moorings_core.ports.runtime import SHIM_GROUP
 from moorings_labs.host import cgroups

@@ -19,9 +19,9 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core.base.pki.authority import Authority
+from moorings_core.base.pki.node_credentials import NodeCredentials
 from moorings_core.kernel.namespaces import call_in
-from moorings_core.pki.authority import Authority
-from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_labs.host import cgroups
 from moorings_labs.image import image_architecture
 from moorings_labs.node import node_processes

@@ -11,7 +11,7 @@ from contextlib import contextmanager, suppress
 
 import pytest
 
-from moorings_core.kubelet.cgroup_drivers import ROOT, is_unified
+from moorings_core.kubernetes.kubelet.cgroup_drivers import ROOT, is_unified
 from moorings_labs.cluster import run
 from moorings_labs.image.image_archive import Image, write_archive
 from moorings_labs.pytest_plugin import MOORINGS, temporary_lab

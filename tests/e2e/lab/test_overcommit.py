@@ -2,9 +2,9 @@
 
 import pytest
 
-from moorings_core.component_helpers.reclaimed import KEEP, MEMORY, MILLICPU
-from moorings_core.kubelet.cgroup_drivers import ROOT, is_unified
-from moorings_core.values.quantity import to_int
+from moorings_core.base.component_helpers.reclaimed import KEEP, MEMORY, MILLICPU
+from moorings_core.base.values.quantity import to_int
+from moorings_core.kubernetes.kubelet.cgroup_drivers import ROOT, is_unified
 
 from . import places
 from .pods_support import container, pod, room

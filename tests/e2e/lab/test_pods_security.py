@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_core.kubelet.unsupported_features import has_apparmor
+from moorings_core.kubernetes.kubelet.unsupported_features import has_apparmor
 
 from .pods_support import container, pod, room
 

@@ -12,7 +12,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 
 from .pods_support import container, pod, room
 

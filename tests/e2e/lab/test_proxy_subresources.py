@@ -6,8 +6,8 @@ from urllib.parse import urlsplit
 
 import pytest
 
+from moorings_core.base.http import websocket
 from moorings_core.client.kubeconfig import load, tls_context
-from moorings_core.http import websocket
 from tests.support.pods import lab_pod
 
 from .pods_support import room

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 import yaml
 
-from moorings_core.values.quantity import to_int
+from moorings_core.base.values.quantity import to_int
 from tests.support.pods import lab_pod
 
 pytestmark = pytest.mark.lab

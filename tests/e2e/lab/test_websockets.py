@@ -9,8 +9,8 @@ from urllib.parse import urlsplit
 import pytest
 import yaml
 
-from moorings_core import patience
-from moorings_core.http import websocket
+from moorings_core.base import patience
+from moorings_core.base.http import websocket
 
 from .pods_support import container, pod, room
 

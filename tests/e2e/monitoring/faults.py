@@ -3,7 +3,7 @@
 import json
 from contextlib import contextmanager
 
-from moorings_core.pki.authority import KUBELET_CLIENT, LEAF_DAYS, Authority
+from moorings_core.base.pki.authority import KUBELET_CLIENT, LEAF_DAYS, Authority
 from moorings_labs import layout
 from moorings_testing.builders import service
 

@@ -43,7 +43,7 @@ async def reached(db, phase, then):
 
 
 def kill_copiers(layout):
-    for pid in leak_check.processes_of(layout.id, "moorings_core.volume_copy"):
+    for pid in leak_check.processes_of(layout.id, "moorings_core.volumes.copier"):
         with suppress(ProcessLookupError):  # in the last phases they end by themselves
             os.kill(pid, signal.SIGKILL)
 

@@ -8,7 +8,7 @@ import subprocess
 import sys
 import urllib.request
 
-from moorings_core.pki.authority import Authority
+from moorings_core.base.pki.authority import Authority
 from tests.support.pods import lab_pod
 
 WEB = "hostname > /tmp/index.html; echo started on $NODE; exec httpd -f -p 8080 -h /tmp"

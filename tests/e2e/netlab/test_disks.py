@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core.base.values.quantity import to_int
 from moorings_core.kernel import mounts
-from moorings_core.values.quantity import to_int
 from moorings_labs.disks.disk import disks_of
 from moorings_labs.host import leak_check
 from moorings_labs.node import node_processes

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core.patience import Deadline
-from moorings_core.polling import poll
+from moorings_core.base.patience import Deadline
+from moorings_core.base.polling import poll
 from moorings_labs import layout
 from moorings_labs.cluster import Cluster
 from moorings_labs.faults import records

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from ipaddress import ip_address
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.kernel import packet_filter
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.kernel.packet_socket import PacketSocket

@@ -4,8 +4,8 @@ from contextlib import suppress
 
 import pytest
 
+from moorings_core.client.admin_client import with_client
 from moorings_core.client.tracing import connections, names, queries, requests, snapshot, tracers
-from moorings_core.operations.admin_client import with_client
 from moorings_labs.cluster import WaitTimeout
 from moorings_labs.tracing import through_gateway, tracer
 from moorings_labs.tracing.packets import with_port

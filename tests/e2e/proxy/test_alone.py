@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.kernel import bpf
 from moorings_core.kernel.namespaces import call_in
 from moorings_proxy.ebpf.compiler import missing

@@ -5,7 +5,7 @@ import time
 
 import yaml
 
-from moorings_core.volume_copy.backups import restic
+from moorings_core.volumes.copier.backups import restic
 from moorings_labs.bundled.cluster_files import by_name
 from tests.e2e.clusters.metal import KUBELET
 

@@ -11,7 +11,7 @@ import time
 
 import pytest
 
-from moorings_core.volume_copy.backups import restic
+from moorings_core.volumes.copier.backups import restic
 from tests.upstream.clients.charts.postgres_image import HOME, PACKAGES
 
 from .sites import PATIENCE, REPOSITORY, Site, shipped_file

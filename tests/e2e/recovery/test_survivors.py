@@ -20,8 +20,8 @@ with subprocess.Popen(sys.argv[2:], stderr=subprocess.PIPE, text=True) as comman
 """
 DELETE_MACHINES = """
 import pathlib, sys
-from moorings_core.operations.clusters.cloud_machines import CloudMachines
-from moorings_core.operations.clusters.cluster_text import ClusterFile
+from moorings_core.clusters.lifecycle.cloud_machines import CloudMachines
+from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
 cloud = CloudMachines(ClusterFile.load(pathlib.Path(sys.argv[1])))
 for name in sys.argv[2:]:
     cloud.provisioner.delete_machine(cloud.machines[name])

@@ -1,7 +1,7 @@
 import pytest
 
-from moorings_core import patience
-from moorings_core.polling import poll
+from moorings_core.base import patience
+from moorings_core.base.polling import poll
 
 from .user import LABS, temporary_user
 

@@ -11,9 +11,9 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from moorings_core import patience
+from moorings_core.base import patience
+from moorings_core.base.polling import poll
 from moorings_core.kernel import mounts
-from moorings_core.polling import poll
 
 REPOSITORY = Path(__file__).resolve().parents[3]
 UID = 54321

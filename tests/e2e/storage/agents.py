@@ -8,10 +8,7 @@ import tempfile
 from contextlib import asynccontextmanager
 from pathlib import Path
 
-from moorings_core import patience
-from moorings_core.api.local_client import LocalClient
-from moorings_core.api.requests.context import SYSTEM
-from moorings_core.api.rest_storage import RestStorage
+from moorings_core.base import patience
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import (
     CSI_DRIVERS,
@@ -22,16 +19,19 @@ from moorings_core.client.resources import (
     SERVICE_ACCOUNTS,
     STORAGE_CLASSES,
 )
-from moorings_core.controllers.manager import Manager
-from moorings_core.controllers.pvc_pv_protection import ClaimProtection, VolumeProtection
-from moorings_core.controllers.volumes import volume_controllers
-from moorings_core.csi_sidecars.driver_assignment import DriverAssignment
-from moorings_core.csi_sidecars.sidecars import Sidecars
-from moorings_core.kubelet.csi.csi_driver_lister import CsiDriverLister
-from moorings_core.kubelet.csi.driver_registration import PluginWatcher
-from moorings_core.kubelet.csi.node_stage_publish import CsiMounter
+from moorings_core.kubernetes.api.local_client import LocalClient
+from moorings_core.kubernetes.api.requests.context import SYSTEM
+from moorings_core.kubernetes.api.rest_storage import RestStorage
+from moorings_core.kubernetes.controllers.manager import Manager
+from moorings_core.kubernetes.controllers.pvc_pv_protection import ClaimProtection, VolumeProtection
+from moorings_core.kubernetes.controllers.volumes import volume_controllers
+from moorings_core.kubernetes.csi_sidecars.driver_assignment import DriverAssignment
+from moorings_core.kubernetes.csi_sidecars.sidecars import Sidecars
+from moorings_core.kubernetes.kubelet.csi.csi_driver_lister import CsiDriverLister
+from moorings_core.kubernetes.kubelet.csi.driver_registration import PluginWatcher
+from moorings_core.kubernetes.kubelet.csi.node_stage_publish import CsiMounter
+from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.store.memory import MemoryStore
 from moorings_core.volumes.controllers.registry import move_and_backup_controllers
 from moorings_csi.driver import Driver, DriverOptions
 

@@ -13,9 +13,9 @@ from typing import Any
 import grpc
 import grpc.aio
 
+from moorings_core.base.protos import csi_pb2 as csi
+from moorings_core.base.protos.services import CONTROLLER, GROUP_CONTROLLER, IDENTITY, INVENTORY, NODE
 from moorings_core.kernel import device_mapper, loop_devices, mounts
-from moorings_core.protos import csi_pb2 as csi
-from moorings_core.protos.services import CONTROLLER, GROUP_CONTROLLER, IDENTITY, INVENTORY, NODE
 from tests.vm import machine
 
 from . import zygote

@@ -9,8 +9,8 @@ from dataclasses import asdict, replace
 import pytest
 
 from moorings_core.kernel import mounts
-from moorings_core.kubelet.csi.node_stage_publish import CsiMounter
-from moorings_core.kubelet.csi.published_volume import PublishedVolume
+from moorings_core.kubernetes.kubelet.csi.node_stage_publish import CsiMounter
+from moorings_core.kubernetes.kubelet.csi.published_volume import PublishedVolume
 
 
 @pytest.fixture

@@ -10,9 +10,9 @@ import grpc
 import grpc.aio
 import pytest
 
+from moorings_core.base.protos import csi_pb2 as csi
+from moorings_core.base.protos.services import CONTROLLER, IDENTITY, NODE, REGISTRATION
 from moorings_core.kernel import loop_devices, mounts
-from moorings_core.protos import csi_pb2 as csi
-from moorings_core.protos.services import CONTROLLER, IDENTITY, NODE, REGISTRATION
 from moorings_testing import until
 
 from .driver_process import mount_capability

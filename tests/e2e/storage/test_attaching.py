@@ -6,6 +6,7 @@ import asyncio
 
 import pytest
 
+from moorings_core.base.component_helpers.csi_names import attachment_name
 from moorings_core.client.resources import (
     CSI_NODES,
     NODES,
@@ -14,8 +15,7 @@ from moorings_core.client.resources import (
     PODS,
     VOLUME_ATTACHMENTS,
 )
-from moorings_core.component_helpers.csi_names import attachment_name
-from moorings_core.kubelet.csi.client import CsiError
+from moorings_core.kubernetes.kubelet.csi.client import CsiError
 from moorings_testing import builders
 
 from .agents import HOSTPATH, cluster

@@ -6,7 +6,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from moorings_core.api import bootstrap
 from moorings_core.client.leader_election import LeaderElector
 from moorings_core.client.resources import (
     CONFIG_MAPS,
@@ -21,10 +20,11 @@ from moorings_core.client.resources import (
 )
 from moorings_core.config import load_text
 from moorings_core.config.backends import create
-from moorings_core.csi_sidecars.central_provisioner import PLACE
-from moorings_core.csi_sidecars.data_sources import SELECTED_NODE, TOPOLOGY
-from moorings_core.csi_sidecars.external_provisioner import INTENT
 from moorings_core.kernel import loop_devices
+from moorings_core.kubernetes.api import bootstrap
+from moorings_core.kubernetes.csi_sidecars.central_provisioner import PLACE
+from moorings_core.kubernetes.csi_sidecars.data_sources import SELECTED_NODE, TOPOLOGY
+from moorings_core.kubernetes.csi_sidecars.external_provisioner import INTENT
 from moorings_core.ports.disks import INSTANCE_TYPE
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.server import ServerContext

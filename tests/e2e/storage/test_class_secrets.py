@@ -1,7 +1,7 @@
 """A class whose Secret is missing: its claims say how to create it, and its volumes can still be deleted."""
 
+from moorings_core.base.component_helpers.class_secrets import KEYS
 from moorings_core.client.resources import EVENTS, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, SECRETS, STORAGE_CLASSES
-from moorings_core.component_helpers.class_secrets import KEYS
 
 from .agents import HOSTPATH, cluster
 

@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from moorings_core.protos import csi_pb2 as csi
+from moorings_core.base.protos import csi_pb2 as csi
 
 from .driver_process import DriverProcess
 

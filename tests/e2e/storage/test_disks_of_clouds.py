@@ -10,8 +10,8 @@ import subprocess
 import grpc.aio
 import pytest
 
-from moorings_core import patience
-from moorings_core.protos import csi_pb2 as csi
+from moorings_core.base import patience
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_labs.clouds.aws import AwsDouble
 from moorings_labs.clouds.gce import GceDouble
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.kernel import parent_death_signal
 from moorings_csi import external
 from moorings_testing.waiting import until

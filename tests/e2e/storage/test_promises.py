@@ -13,9 +13,9 @@ from pathlib import Path
 import grpc
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.kernel import filesystems, mounts
-from moorings_core.protos import csi_pb2 as csi
 
 from .driver_process import DriverProcess, block_capability, mount_capability
 from .volume import MIB, Volume, from_snapshot, from_volume, qgroups

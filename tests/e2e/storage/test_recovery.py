@@ -7,8 +7,8 @@ from pathlib import Path
 import grpc
 import pytest
 
+from moorings_core.base.component_helpers.snapshot_classes import support_annotation
 from moorings_core.client.resources import CSI_NODES
-from moorings_core.component_helpers.snapshot_classes import support_annotation
 from moorings_core.kernel import filesystems, mounts
 from moorings_core.ports.storage import DEAD_VOLUME
 from moorings_csi.ceph.freeze_node import NodeFreezer

@@ -8,7 +8,7 @@ import signal
 import pytest
 
 from moorings_core.client.resources import CSI_STORAGE_CAPACITIES, PERSISTENT_VOLUMES
-from moorings_core.kubelet.csi import driver_registration
+from moorings_core.kubernetes.kubelet.csi import driver_registration
 
 from . import zygote
 from .agents import HOSTPATH, cluster

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES
-from moorings_core.scheduler.scheduler import Scheduler
+from moorings_core.kubernetes.scheduler.scheduler import Scheduler
 from moorings_testing import builders
 
 from .agents import HOSTPATH, cluster

@@ -6,8 +6,8 @@ import asyncio
 from contextlib import suppress
 from typing import Any
 
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.kernel import btrfs
-from moorings_core.protos import csi_pb2 as csi
 
 from .driver_process import DriverProcess, mount_capability
 

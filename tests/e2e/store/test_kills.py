@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core.kubernetes.store.sqlite import SqliteStore
 from moorings_core.ports.store import PutRecord
-from moorings_core.store.sqlite import SqliteStore
 
 from .writer import COMMITS, GROUP, WRITERS, pair
 

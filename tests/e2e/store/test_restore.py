@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import yaml
 
+from moorings_core.kubernetes.store import backup
+from moorings_core.kubernetes.store.etcd.store import EtcdStore
+from moorings_core.kubernetes.store.verification import verified_archive
 from moorings_core.ports.store import Page, Record
-from moorings_core.store import backup
-from moorings_core.store.etcd.store import EtcdStore
-from moorings_core.store.verification import verified_archive
 from tests.support.etcd_process import Etcd
 
 from .conftest import config_map

@@ -12,10 +12,10 @@ import subprocess
 import sys
 from pathlib import Path
 
-from moorings_core import patience
-from moorings_core.pki.authority import Authority
+from moorings_core.base import patience
+from moorings_core.base.pki.authority import Authority
+from moorings_core.kubernetes.store.etcd.store import EtcdStore
 from moorings_core.ports.store import PutRecord, StoreUnavailable
-from moorings_core.store.etcd.store import EtcdStore
 from tests.support.etcd_process import program
 
 ADDRESSES = ["127.0.0.1", "127.0.0.2", "127.0.0.3"]

@@ -11,8 +11,8 @@ import os
 import sys
 from pathlib import Path
 
+from moorings_core.kubernetes.store import sqlite, sqlite_writer
 from moorings_core.ports.store import PutRecord
-from moorings_core.store import sqlite, sqlite_writer
 
 WRITERS, COMMITS, GROUP = 64, 12, 16
 sqlite_writer.CHECKPOINT_ROWS, sqlite_writer.MAX_GROUP_COMMIT = 200, GROUP

@@ -3,7 +3,7 @@
 import json
 from pathlib import Path
 
-from moorings_core.component_helpers.probe_pods import LAB_IMAGE
+from moorings_core.base.component_helpers.probe_pods import LAB_IMAGE
 
 PLUGINS = next((path for path in map(Path, ("/usr/lib/cni", "/usr/libexec/cni")) if (path / "bridge").exists()), None)
 

@@ -5,7 +5,7 @@ import json
 import pytest
 import yaml
 
-from moorings_core.component_helpers.egress_addresses import lease_metadata, lease_owner
+from moorings_core.base.component_helpers.egress_addresses import lease_metadata, lease_owner
 
 from .egress_lab import egress_lab
 from .services_lab import refusal

@@ -10,7 +10,7 @@ from contextlib import ExitStack, contextmanager
 import pytest
 
 from moorings_core.kernel.namespaces import call_in
-from moorings_core.pod_network.probe_pod import ECHO_PORT
+from moorings_core.network.probe_pod import ECHO_PORT
 from moorings_core.swaps.requests import SwapRefused
 from moorings_labs.node import node_processes
 from moorings_labs.pytest_plugin import temporary_lab

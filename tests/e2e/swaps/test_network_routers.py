@@ -5,7 +5,7 @@ from contextlib import ExitStack, contextmanager
 
 import pytest
 
-from moorings_core.bird.daemon import program
+from moorings_core.network.bird.daemon import program
 from moorings_core.swaps.requests import SwapRefused
 from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.clouds.platforms import TWO_NODES

@@ -8,9 +8,9 @@ import sys
 
 import pytest
 
+from moorings_core.base.component_helpers.storage_class import MADE_WITH
+from moorings_core.client.admin_client import connected
 from moorings_core.client.resources import BACKEND_SWAPS
-from moorings_core.component_helpers.storage_class import MADE_WITH
-from moorings_core.operations.admin_client import connected
 from moorings_core.ports.cluster import StorageConfig
 from moorings_core.swaps.requests import SwapRefused, create_swap, run_swap, watch_swap
 from moorings_core.swaps.run import NO_READY_NODE

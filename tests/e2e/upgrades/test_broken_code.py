@@ -84,7 +84,7 @@ def pids(lab, program, *nodes):
 def test_a_server_that_does_not_start_leaves_the_other_servers_running(installation):
     with installation.lab(THREE_SERVERS) as lab:
         others = pids(lab, "server", "server-2", "server-3")
-        with installation.with_code("moorings_core/server/main.py", FAILING_SERVER):
+        with installation.with_code("moorings_core/processes/server/main.py", FAILING_SERVER):
             for _ in range(2):
                 failed = installation.up(lab, "--wait", "3")
                 assert failed.returncode != 0

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core.release import VERSION
+from moorings_core.base.release import VERSION
 from moorings_labs.cluster import run
 from moorings_labs.lab import find_lab
 from tests.e2e.access.server_process import Server

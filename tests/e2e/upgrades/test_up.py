@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core.release import VERSION
+from moorings_core.base.release import VERSION
 from moorings_labs import cloud_process, platform_record
 from moorings_labs.access.port_publishing import FORWARDER
 from moorings_labs.cluster import run

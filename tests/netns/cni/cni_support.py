@@ -17,7 +17,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.client.resources import CONFIG_MAPS, NODES
 from moorings_core.kernel import sysctl
 from moorings_core.kernel.namespaces import call_in, enter

@@ -15,14 +15,14 @@ from tests.support.traffic import Echo, ask_tcp, ask_udp
 
 from moorings_cni import bgp
 from moorings_cni.transports.routed import Routed, learned
-from moorings_core.bird.configuration import router_id
-from moorings_core.bird.daemon import PODS, Bird
-from moorings_core.bird.sessions import Part
+from moorings_core.base.programs import SEARCH
 from moorings_core.client.resources import NODES
 from moorings_core.kernel import rtnetlink, sysctl
 from moorings_core.kernel.namespaces import call_in
+from moorings_core.network.bird.configuration import router_id
+from moorings_core.network.bird.daemon import PODS, Bird
+from moorings_core.network.bird.sessions import Part
 from moorings_core.ports.network import NetworkError, Peer
-from moorings_core.programs import SEARCH
 
 pytestmark = pytest.mark.netns
 ROUTER = """

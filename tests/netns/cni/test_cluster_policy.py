@@ -10,7 +10,7 @@ from tests.support.policy_objects import ALL, namespaces, rule, tcp
 from tests.support.traffic import Echo, ask_tcp, ask_udp
 
 from moorings_cni.network_policy.cluster_model import CLUSTER_POLICIES
-from moorings_core import problems
+from moorings_core.base import problems
 from moorings_core.client.resources import NAMESPACES, PODS
 from moorings_core.kernel.namespaces import call_in
 

@@ -17,7 +17,7 @@ from tests.support.traffic import Echo
 
 from moorings_cni.network_policy import domain_admission
 from moorings_cni.network_policy.cluster_model import CLUSTER_POLICIES
-from moorings_core import problems
+from moorings_core.base import problems
 from moorings_core.client.resources import PODS
 from moorings_core.kernel.namespaces import call_in
 from moorings_proxy.dns import wire

@@ -14,8 +14,8 @@ from tests.support.traffic import Echo, ask_tcp, ask_udp
 
 from moorings_cloud import metal
 from moorings_cloud.metal.egress import RECHECK_SECONDS
+from moorings_core.base.component_helpers.egress_addresses import lease_metadata
 from moorings_core.client.resources import CONFIG_MAPS, EVENTS, LEASES, NAMESPACES, NETWORK_POLICIES, NODES, PODS
-from moorings_core.component_helpers.egress_addresses import lease_metadata
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.network import ACCEPTS, EGRESS_HELD
 from moorings_core.ports.node import FOLLOWS_SWAPS

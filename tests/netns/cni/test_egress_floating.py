@@ -7,8 +7,8 @@ from cni_support import sh, until
 from test_egress import EGRESS, annotate, hold
 
 from moorings_cloud import metal
+from moorings_core.base.component_helpers.egress_addresses import lease_metadata
 from moorings_core.client.resources import CONFIG_MAPS, LEASES, NODES
-from moorings_core.component_helpers.egress_addresses import lease_metadata
 
 pytestmark = [pytest.mark.netns, pytest.mark.slow]
 FLOATING = {"egressAddresses": [EGRESS], "egressNodeSelector": {"egress": "yes"}}

@@ -9,7 +9,7 @@ import pytest
 from cni_support import Pod, sh, until
 from tests.support.traffic import Echo, ask_tcp
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.client.resources import NODES
 from moorings_core.kernel import sysctl
 from moorings_core.kernel.namespaces import call_in

@@ -15,9 +15,9 @@ from tests.support.traffic import Echo, ask_tcp, ask_udp
 from moorings_cni import flow_rules
 from moorings_cni.flows import flow_log
 from moorings_cni.network_policy.cluster_model import CLUSTER_POLICIES
+from moorings_core.base.http.message import Request
 from moorings_core.client.flows import sources
 from moorings_core.client.resources import NETWORK_POLICIES, SERVICES
-from moorings_core.http.message import Request
 from moorings_core.kernel.nflog import LogGroup
 
 pytestmark = [pytest.mark.netns, pytest.mark.slow]

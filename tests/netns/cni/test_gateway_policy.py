@@ -22,7 +22,7 @@ from moorings_cni import gateway_address
 from moorings_cni.network_policy.nftables_enforcer import PolicyEnforcer
 from moorings_core.client.resources import ENDPOINT_SLICES, NAMESPACES, NODES, SECRETS
 from moorings_core.kernel import rtnetlink
-from moorings_core.pod_network import gateway_ports
+from moorings_core.network import gateway_ports
 from moorings_core.ports.gateway import NAMESPACE, POD_LABELS, RECOGNIZED, SERVED_PORTS, SOURCE_ADDRESSES
 from moorings_core.ports.network import ACCEPTS
 from moorings_gateway import model

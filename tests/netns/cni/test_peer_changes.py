@@ -14,13 +14,13 @@ from moorings_cni.masquerade import Masquerade
 from moorings_cni.nat_rules import zones_of
 from moorings_cni.peer_addresses import PeerAddresses
 from moorings_cni.transports import unreachable, vxlan
-from moorings_core.bird.daemon import Bird
 from moorings_core.client.resources import NODES
 from moorings_core.config import backends
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.namespaces import enter
-from moorings_core.pod_network import transport_keeper
-from moorings_core.pod_network.peer_cache import PeerCache
+from moorings_core.network import transport_keeper
+from moorings_core.network.bird.daemon import Bird
+from moorings_core.network.peer_cache import PeerCache
 from moorings_core.ports.network import ACCEPTS, VTEP_MAC, Peer, PeerChange, Unreachable
 
 pytestmark = pytest.mark.netns

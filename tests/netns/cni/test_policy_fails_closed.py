@@ -6,7 +6,7 @@ from policy_world import World
 from tests.support.traffic import ask_tcp
 
 from moorings_cni.network_policy import static_rules
-from moorings_core import problems
+from moorings_core.base import problems
 
 pytestmark = pytest.mark.netns
 

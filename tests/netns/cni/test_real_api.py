@@ -5,14 +5,14 @@ import asyncio
 import pytest
 from cni_support import Fabric
 
-from moorings_core import patience
-from moorings_core.api.server import ApiServer, ServerOptions
+from moorings_core.base import patience
+from moorings_core.base.pki.jwt_keys import TokenSigner
 from moorings_core.client.resources import CONFIG_MAPS, NODES
 from moorings_core.kernel.namespaces import call_in
-from moorings_core.pki.jwt_keys import TokenSigner
+from moorings_core.kubernetes.api.server import ApiServer, ServerOptions
+from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext
-from moorings_core.store.memory import MemoryStore
 from moorings_core.swaps.network.node import NetworkSwap
 
 pytestmark = pytest.mark.netns

@@ -15,7 +15,7 @@ from tests.support.forwarding import forwarded_packets
 
 from moorings_cni.flows.kernel_tap import KernelTap
 from moorings_cni.network_policy import static_rules
-from moorings_core import problems
+from moorings_core.base import problems
 from moorings_core.kernel import bpf, nftables
 from moorings_core.kernel.conntrack import Conntrack
 from moorings_core.ports.objects import Key

@@ -8,7 +8,7 @@ import pytest
 from cni_support import sh, until
 from tests.support.traffic import Echo, ask_tcp
 
-from moorings_core import problems
+from moorings_core.base import problems
 from moorings_core.client.resources import NODES
 from moorings_core.ports.network import ERROR, SENDS
 from moorings_core.ports.sites import BEHIND_NAT, SITE, WIREGUARD_ENDPOINT

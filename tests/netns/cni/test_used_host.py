@@ -9,7 +9,7 @@ from cni_support import sh, until
 from tests.support.traffic import Echo, ask_tcp
 
 from moorings_cni import firewall_watch, forward_chain
-from moorings_core import problems
+from moorings_core.base import problems
 from moorings_core.client.resources import NODES
 
 pytestmark = pytest.mark.netns

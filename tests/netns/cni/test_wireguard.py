@@ -17,7 +17,7 @@ from wireguard_world import SECRET, Wire, World, addresses, answers, daemons_of,
 from moorings_cni import cleanup, wireguard_links
 from moorings_cni.transports.wireguard import handshakes, keys, peer_plan
 from moorings_cni.transports.wireguard.rotation import rotate
-from moorings_core import problems
+from moorings_core.base import problems
 from moorings_core.client.resources import NODES
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.kernel.wireguard.settings import Settings

@@ -12,7 +12,7 @@ import dns.message
 import dns.rrset
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.client.resources import NODES
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.cluster import ClusterConfig, DnsConfig, NetworkConfig, ServicesConfig

@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core import dns_answers, file_lock
+from moorings_core.base import dns_answers, file_lock
+from moorings_core.base.component_helpers import dns_standby
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICES
-from moorings_core.component_helpers import dns_standby
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.cleanup import CleanupContext
 from moorings_core.ports.cluster import DnsConfig

@@ -15,11 +15,11 @@ from tests.support.bare_metal_cluster import Routers, cluster, configure
 from moorings_cloud.metal.metallb import definitions as metallb
 from moorings_cloud.metal.pools import parse_pools
 from moorings_cni.bgp import parse_config, part
-from moorings_core.bird.configuration import AsnConflict
-from moorings_core.bird.daemon import BALANCERS, PODS, Bird
+from moorings_core.base.programs import SEARCH
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SECRETS, SERVICES
 from moorings_core.kernel.namespaces import call_in
-from moorings_core.programs import SEARCH
+from moorings_core.network.bird.configuration import AsnConflict
+from moorings_core.network.bird.daemon import BALANCERS, PODS, Bird
 from moorings_testing import until
 
 pytestmark = [pytest.mark.netns, pytest.mark.alone]

@@ -8,7 +8,7 @@ from tests.support.bare_metal_cluster import cluster, configure
 from moorings_cloud.metal import links
 from moorings_cloud.metal.metallb.definitions import L2_ADVERTISEMENTS, NAMESPACE, POOLS
 from moorings_cloud.metal.pools import parse_pools
-from moorings_core import problems
+from moorings_core.base import problems
 from moorings_core.client.resources import NODES
 from moorings_testing import until
 

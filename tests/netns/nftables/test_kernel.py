@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.kernel.nftables import (
     Batch,
     BatchError,

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICES
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig, ServicesConfig
 from moorings_core.ports.node import NodeContext

@@ -8,12 +8,12 @@ import pytest
 from tests.unit.kubelet.builders import container, pod
 from tests.vm import machine, nfs_server
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.kernel import mounts, remote_mounts
-from moorings_core.kubelet.volumes import nfs
-from moorings_core.kubelet.volumes.errors import VolumeError
-from moorings_core.kubelet.volumes.image_volumes import ImageVolumes
-from moorings_core.kubelet.volumes.volume_manager import VolumeManager
+from moorings_core.kubernetes.kubelet.volumes import nfs
+from moorings_core.kubernetes.kubelet.volumes.errors import VolumeError
+from moorings_core.kubernetes.kubelet.volumes.image_volumes import ImageVolumes
+from moorings_core.kubernetes.kubelet.volumes.volume_manager import VolumeManager
 
 PACKAGES = Path(__file__).parents[3] / "build" / "nfs"
 NOT_ANSWERING = "table inet away { chain in { type filter hook input priority 0; tcp dport 2049 drop; }; }"

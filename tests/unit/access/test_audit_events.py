@@ -6,15 +6,15 @@ import orjson
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.api.access.attributes import Attributes, Decision
-from moorings_core.api.audit.events import event, line
-from moorings_core.api.audit.policy import RequestAuditConfig
-from moorings_core.api.audit.request_stages import Entry, Trail
-from moorings_core.api.requests.context import User
-from moorings_core.api.requests.request_info import RequestInfo
+from moorings_core.base.http.message import Request, Response
+from moorings_core.base.limits import MAX_AUDIT_CAUSES, MAX_AUDIT_EVENT_BYTES, MAX_AUDIT_MESSAGE_LENGTH
 from moorings_core.config.audit_policy import METADATA, RESPONSE
-from moorings_core.http.message import Request, Response
-from moorings_core.limits import MAX_AUDIT_CAUSES, MAX_AUDIT_EVENT_BYTES, MAX_AUDIT_MESSAGE_LENGTH
+from moorings_core.kubernetes.api.access.attributes import Attributes, Decision
+from moorings_core.kubernetes.api.audit.events import event, line
+from moorings_core.kubernetes.api.audit.policy import RequestAuditConfig
+from moorings_core.kubernetes.api.audit.request_stages import Entry, Trail
+from moorings_core.kubernetes.api.requests.context import User
+from moorings_core.kubernetes.api.requests.request_info import RequestInfo
 
 words = st.text(st.characters(codec="utf-8"), max_size=12) | st.sampled_from(["", "pods", 'a"b', "\\", "\n", "ä", "default"])
 word_tuples = st.lists(words, max_size=3).map(tuple)

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from moorings_core.api.access.attributes import Attributes
-from moorings_core.api.audit.policy import PolicyRuleEvaluator, default_policy, fits
-from moorings_core.api.requests.context import User
 from moorings_core.config.audit_policy import METADATA, NOTHING, REQUEST, RESPONSE, GroupResources, Policy, Rule, load
+from moorings_core.kubernetes.api.access.attributes import Attributes
+from moorings_core.kubernetes.api.audit.policy import PolicyRuleEvaluator, default_policy, fits
+from moorings_core.kubernetes.api.requests.context import User
 from moorings_core.ports.errors import MooringsError
 
 from .world import agent, ask

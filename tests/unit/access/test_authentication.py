@@ -6,11 +6,11 @@ import base64
 
 import pytest
 
-from moorings_core.api.access.service_account_tokens import ServiceAccountTokens
-from moorings_core.api.authentication import Authenticator
-from moorings_core.api.requests.context import ANONYMOUS, User
-from moorings_core.http.message import Request
-from moorings_core.pki.jwt_keys import TokenSigner
+from moorings_core.base.http.message import Request
+from moorings_core.base.pki.jwt_keys import TokenSigner
+from moorings_core.kubernetes.api.access.service_account_tokens import ServiceAccountTokens
+from moorings_core.kubernetes.api.authentication import Authenticator
+from moorings_core.kubernetes.api.requests.context import ANONYMOUS, User
 from moorings_core.ports.errors import Unauthorized
 
 from .world import World

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.api.access import bootstrap_policy
+from moorings_core.kubernetes.api.access import bootstrap_policy
 from moorings_core.ports.client import Create, Delete, Update
 from moorings_core.ports.objects import key_of
 

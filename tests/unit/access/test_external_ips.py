@@ -4,12 +4,12 @@ from contextlib import nullcontext
 
 import pytest
 
-from moorings_core.api.access.authorizer import UnionAuthorizer
-from moorings_core.api.access.node_view import NodeIndexes
-from moorings_core.api.access.rbac import RbacAuthorizer
-from moorings_core.api.admission.write_guards import WriteGuards
-from moorings_core.api.requests.context import User
 from moorings_core.client.resources import SERVICES
+from moorings_core.kubernetes.api.access.authorizer import UnionAuthorizer
+from moorings_core.kubernetes.api.access.node_view import NodeIndexes
+from moorings_core.kubernetes.api.access.rbac import RbacAuthorizer
+from moorings_core.kubernetes.api.admission.write_guards import WriteGuards
+from moorings_core.kubernetes.api.requests.context import User
 from moorings_core.ports.errors import Forbidden
 
 from .world import World, ask, obj

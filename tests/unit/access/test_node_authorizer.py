@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import pytest
 
-from moorings_core.api.access import bootstrap_policy
-from moorings_core.api.access.node_authorizer import NodeAuthorizer
-from moorings_core.api.access.node_view import SELECTED_NODE, NodeIndexes
-from moorings_core.api.access.rbac import RbacAuthorizer
-from moorings_core.api.admission.node_restriction.plugin import NodeRestriction
-from moorings_core.api.requests.context import User
+from moorings_core.base.scheme.selectors import parse_fields
+from moorings_core.kubernetes.api.access import bootstrap_policy
+from moorings_core.kubernetes.api.access.node_authorizer import NodeAuthorizer
+from moorings_core.kubernetes.api.access.node_view import SELECTED_NODE, NodeIndexes
+from moorings_core.kubernetes.api.access.rbac import RbacAuthorizer
+from moorings_core.kubernetes.api.admission.node_restriction.plugin import NodeRestriction
+from moorings_core.kubernetes.api.requests.context import User
 from moorings_core.ports.errors import Forbidden
 from moorings_core.ports.objects import Resource
-from moorings_core.scheme.selectors import parse_fields
 from moorings_testing import builders
 
 from .world import World, agent, ask, obj

@@ -8,14 +8,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.api.access.attributes import Attributes
-from moorings_core.api.access.authorizer import UnionAuthorizer
-from moorings_core.api.access.node_view import NodeIndexes
-from moorings_core.api.access.policy_rules import missing, parse
-from moorings_core.api.access.rbac import RbacAuthorizer
-from moorings_core.api.admission.write_guards import WriteGuards
-from moorings_core.api.requests.context import User
-from moorings_core.api.requests.request_info import RequestInfo
+from moorings_core.kubernetes.api.access.attributes import Attributes
+from moorings_core.kubernetes.api.access.authorizer import UnionAuthorizer
+from moorings_core.kubernetes.api.access.node_view import NodeIndexes
+from moorings_core.kubernetes.api.access.policy_rules import missing, parse
+from moorings_core.kubernetes.api.access.rbac import RbacAuthorizer
+from moorings_core.kubernetes.api.admission.write_guards import WriteGuards
+from moorings_core.kubernetes.api.requests.context import User
+from moorings_core.kubernetes.api.requests.request_info import RequestInfo
 from moorings_core.ports.errors import Forbidden
 from tests.support.examples import examples
 
@@ -125,7 +125,7 @@ def identity(o):
 @given(st.lists(st.tuples(OBJECTS, st.booleans()), min_size=1, max_size=12), st.sampled_from([1, 1000]))
 def test_the_index_allows_the_same_as_a_full_scan(history, most_subjects_indexed):
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("moorings_core.api.access.rbac.MAX_INDEXED_SUBJECTS", most_subjects_indexed)
+        patch.setattr("moorings_core.kubernetes.api.access.rbac.MAX_INDEXED_SUBJECTS", most_subjects_indexed)
         _check_all(history)
 
 

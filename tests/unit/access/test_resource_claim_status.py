@@ -2,14 +2,14 @@
 
 import pytest
 
-from moorings_core.api.access.attributes import Attributes
-from moorings_core.api.access.authorizer import UnionAuthorizer
-from moorings_core.api.access.node_view import NodeIndexes
-from moorings_core.api.access.rbac import RbacAuthorizer
-from moorings_core.api.admission.resource_claim_status import NODE_NAME, STATUS
-from moorings_core.api.admission.write_guards import WriteGuards
-from moorings_core.api.requests.context import User
 from moorings_core.client.resources import RESOURCE_CLAIMS
+from moorings_core.kubernetes.api.access.attributes import Attributes
+from moorings_core.kubernetes.api.access.authorizer import UnionAuthorizer
+from moorings_core.kubernetes.api.access.node_view import NodeIndexes
+from moorings_core.kubernetes.api.access.rbac import RbacAuthorizer
+from moorings_core.kubernetes.api.admission.resource_claim_status import NODE_NAME, STATUS
+from moorings_core.kubernetes.api.admission.write_guards import WriteGuards
+from moorings_core.kubernetes.api.requests.context import User
 from moorings_core.ports.errors import Invalid
 
 from .world import World, obj

@@ -10,7 +10,8 @@ import jwt
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from moorings_core.api.access.service_account_tokens import (
+from moorings_core.base.pki.jwt_keys import TokenSigner
+from moorings_core.kubernetes.api.access.service_account_tokens import (
     EXTENDED_FROM,
     EXTENDED_TO,
     LEGACY,
@@ -19,8 +20,7 @@ from moorings_core.api.access.service_account_tokens import (
     ServiceAccountTokens,
     TokenRejected,
 )
-from moorings_core.api.requests.context import Context
-from moorings_core.pki.jwt_keys import TokenSigner
+from moorings_core.kubernetes.api.requests.context import Context
 
 from .world import World, obj
 
@@ -95,7 +95,7 @@ def test_a_cached_token_still_expires(accounts, monkeypatch):
     token = accounts.token(ACCOUNT, {}, [API], 3600)
     assert is_good(accounts, token)
     later = time.time() + 3600 + 61
-    monkeypatch.setattr("moorings_core.api.access.service_account_tokens.time.time", lambda: later)
+    monkeypatch.setattr("moorings_core.kubernetes.api.access.service_account_tokens.time.time", lambda: later)
     assert why_not(accounts, token) == "service account token has expired"
 
 
@@ -130,7 +130,7 @@ def test_token_uses_are_counted_as_valid_or_stale(accounts, monkeypatch):
     token, context = accounts.token(ACCOUNT, {"pod": POD}, [API], EXTENDED_FROM), Context()
     assert accounts.check(token, [API], context) is not None and context.annotations == {}
     later = time.time() + EXTENDED_FROM + 10
-    monkeypatch.setattr("moorings_core.api.access.service_account_tokens.time.time", lambda: later)
+    monkeypatch.setattr("moorings_core.kubernetes.api.access.service_account_tokens.time.time", lambda: later)
     assert accounts.check(token, [API], context) is not None
     assert accounts.uses.counts == {VALID: 1, STALE: 1, LEGACY: 0}
     assert "seconds after warning threshold: " in context.annotations["authentication.k8s.io/stale-token"]

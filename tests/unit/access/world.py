@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import itertools
 
-from moorings_core.api.access.attributes import Attributes
-from moorings_core.api.cache.collection import Change
-from moorings_core.api.cache.watch_cache import WatchCache, put_record, stored
-from moorings_core.api.requests.context import User
+from moorings_core.kubernetes.api.access.attributes import Attributes
+from moorings_core.kubernetes.api.cache.collection import Change
+from moorings_core.kubernetes.api.cache.watch_cache import WatchCache, put_record, stored
+from moorings_core.kubernetes.api.requests.context import User
+from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.objects import key_of
-from moorings_core.store.memory import MemoryStore
 
 RBAC = "rbac.authorization.k8s.io"
 PLURALS = {

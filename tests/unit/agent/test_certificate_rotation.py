@@ -5,19 +5,19 @@ from datetime import timedelta
 
 from tests.support.old_certificates import aged
 
-from moorings_core import problems
-from moorings_core.agent.certificate_rotation import CertificateRotation
+from moorings_core.base import problems
+from moorings_core.base.http.server import HttpServer
+from moorings_core.base.pki.authority import Authority
+from moorings_core.base.pki.node_credentials import NodeCredentials
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import CERTIFICATE_SIGNING_REQUESTS, EVENTS
-from moorings_core.controllers.node_certificate_renewal import NodeCertificateRenewal
-from moorings_core.http.server import HttpServer
-from moorings_core.pki.authority import Authority
-from moorings_core.pki.node_credentials import NodeCredentials
+from moorings_core.clusters.keys.certificate_rotation import CertificateRotation
+from moorings_core.kubernetes.controllers.node_certificate_renewal import NodeCertificateRenewal
 from moorings_testing import until
 
 
 async def test_a_refused_renewal_is_an_event_with_the_reason_and_the_command_and_is_tried_again(api, tmp_path, monkeypatch):
-    monkeypatch.setattr("moorings_core.agent.certificate_rotation.RETRY_FIRST", 0.01)
+    monkeypatch.setattr("moorings_core.clusters.keys.certificate_rotation.RETRY_FIRST", 0.01)
     monkeypatch.setattr(problems, "_messages", {})
     authority, files, events = Authority.create("test"), NodeCredentials(tmp_path), EventRecorder(api.client, "kubelet", "n1")
     files.issue(authority, "test", "https://192.0.2.1", "n1", [])

@@ -10,10 +10,10 @@ from contextlib import aclosing, asynccontextmanager, suppress
 import pytest
 from tests.support.packages import importable, install
 
-from moorings_core.api.config_passwords import secret_of
 from moorings_core.client.cloud_view import ADDRESSES, ingress_of
 from moorings_core.client.resources import CONFIG_MAPS, SERVICES
 from moorings_core.config.cloud_choice import IN_USE, LEAVING, read_choice
+from moorings_core.kubernetes.api.config_passwords import secret_of
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext
 from moorings_core.swaps.cloud import node_view

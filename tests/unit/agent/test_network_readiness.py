@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_core.agent.network_readiness import NetworkReadiness
+from moorings_core.processes.agent.network_readiness import NetworkReadiness
 
 NOT_STARTED = "the pod network has not started"
 

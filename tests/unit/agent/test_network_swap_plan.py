@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from tests.support.examples import examples
 
-from moorings_core.pod_network.announcements import NodeView, SwapStep, SwapTarget, TransportState, next_step, swap_target, view_of
+from moorings_core.network.announcements import NodeView, SwapStep, SwapTarget, TransportState, next_step, swap_target, view_of
 
 V, R, U = "vxlan", "routed", "underlay"
 

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from moorings_core.api.server_side_apply.field_paths import ITSELF, NOT_MANAGED, children, element_of, field_of, item_of
-from moorings_core.api.server_side_apply.object_merge import merge
+from moorings_core.kubernetes.api.server_side_apply.field_paths import ITSELF, NOT_MANAGED, children, element_of, field_of, item_of
+from moorings_core.kubernetes.api.server_side_apply.object_merge import merge
 
 
 def decode(tree, path=()):

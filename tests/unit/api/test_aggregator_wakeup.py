@@ -2,7 +2,7 @@
 
 import asyncio
 
-from moorings_core.api.aggregator import aggregation
+from moorings_core.kubernetes.api.aggregator import aggregation
 from moorings_testing import until
 
 from .test_own_deletions import DEFINITION

@@ -2,7 +2,7 @@
 
 import errno
 
-from moorings_core.api.audit.audit_log import AuditLog, LogFile
+from moorings_core.kubernetes.api.audit.audit_log import AuditLog, LogFile
 
 
 def test_files_with_similar_names_are_neither_deleted_nor_counted(tmp_path):

@@ -5,10 +5,10 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.api.cache.collection import Change, Collection, Stored
-from moorings_core.api.writing.eviction import BudgetIndex
+from moorings_core.base.scheme.selectors import from_label_selector
+from moorings_core.kubernetes.api.cache.collection import Change, Collection, Stored
+from moorings_core.kubernetes.api.writing.eviction import BudgetIndex
 from moorings_core.ports.objects import Key
-from moorings_core.scheme.selectors import from_label_selector
 
 LABELS = st.dictionaries(st.sampled_from("ab"), st.sampled_from("xy"))
 EXPRESSIONS = [[{"key": "a", "operator": operator, "values": ["x", "y"]}] for operator in ("In", "NotIn")]

@@ -7,10 +7,10 @@ import struct
 
 import pytest
 
-from moorings_core.api.admission.webhooks.https_transport import WebhookClient
-from moorings_core.api.admission.webhooks.review import CallFailed
-from moorings_core.api.tunnels.node_relay import Endpoint, NodeRelay
-from moorings_core.http.message import Request
+from moorings_core.base.http.message import Request
+from moorings_core.kubernetes.api.admission.webhooks.https_transport import WebhookClient
+from moorings_core.kubernetes.api.admission.webhooks.review import CallFailed
+from moorings_core.kubernetes.api.tunnels.node_relay import Endpoint, NodeRelay
 from moorings_core.ports.errors import ApiError
 
 CAUSE = "the connection was closed before the TLS handshake was complete$"

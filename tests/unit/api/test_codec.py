@@ -5,12 +5,12 @@ from __future__ import annotations
 import orjson
 import pytest
 
-from moorings_core.api.cache import watch_cache
-from moorings_core.api.cache.collection import Stored
-from moorings_core.api.encoding import codec
-from moorings_core.api.requests.context import Context, WriteOptions
-from moorings_core.api.requests.list_options import list_errors, watch_errors
-from moorings_core.http.message import Request
+from moorings_core.base.http.message import Request
+from moorings_core.kubernetes.api.cache import watch_cache
+from moorings_core.kubernetes.api.cache.collection import Stored
+from moorings_core.kubernetes.api.encoding import codec
+from moorings_core.kubernetes.api.requests.context import Context, WriteOptions
+from moorings_core.kubernetes.api.requests.list_options import list_errors, watch_errors
 from moorings_core.ports.errors import BadRequest, UnsupportedMediaType
 from moorings_core.ports.objects import Resource
 

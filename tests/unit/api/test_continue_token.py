@@ -4,7 +4,7 @@ import base64
 
 import pytest
 
-from moorings_core.api.reading import continue_token
+from moorings_core.kubernetes.api.reading import continue_token
 from moorings_core.ports.errors import BadRequest
 
 

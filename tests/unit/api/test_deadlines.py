@@ -4,10 +4,10 @@ import asyncio
 
 import pytest
 
-from moorings_core.api.requests.deadlines import timeout_of, within
-from moorings_core.http.message import Request
+from moorings_core.base.http.message import Request
+from moorings_core.base.values.durations import parse_duration
+from moorings_core.kubernetes.api.requests.deadlines import timeout_of, within
 from moorings_core.ports.errors import BadRequest, ServerTimeout
-from moorings_core.values.durations import parse_duration
 
 
 @pytest.mark.parametrize(

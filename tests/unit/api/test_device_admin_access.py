@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_core.api.writing.device_admin_access import LABEL, admin_access
+from moorings_core.kubernetes.api.writing.device_admin_access import LABEL, admin_access
 from moorings_core.ports.objects import Resource
 
 CLAIMS = Resource("resource.k8s.io", "v1", "resourceclaims", "ResourceClaim", True)

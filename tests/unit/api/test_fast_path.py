@@ -4,12 +4,12 @@ import re
 
 import pytest
 
-from moorings_core.api.requests.context import MASTERS, User
-from moorings_core.api.server import ApiServer, ServerOptions
-from moorings_core.http.message import Request
-from moorings_core.pki.jwt_keys import TokenSigner
+from moorings_core.base.http.message import Request
+from moorings_core.base.pki.jwt_keys import TokenSigner
+from moorings_core.kubernetes.api.requests.context import MASTERS, User
+from moorings_core.kubernetes.api.server import ApiServer, ServerOptions
+from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.store.memory import MemoryStore
 
 TOKENS = {"master": User("admin", (MASTERS,)), "nobody": User("nobody", ("system:authenticated",))}
 MAP = "/api/v1/namespaces/default/configmaps/a"

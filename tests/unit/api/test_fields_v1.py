@@ -8,16 +8,16 @@ from typing import Any
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.api.requests.context import Context, WriteOptions
-from moorings_core.api.server_side_apply import update_tracking
-from moorings_core.api.server_side_apply.field_paths import Path, children
-from moorings_core.api.server_side_apply.fields_v1 import METADATA, content
-from moorings_core.api.server_side_apply.managed_fields import UPDATE, Manager, track_create, track_update
-from moorings_core.limits import LARGE_BYTES
-from moorings_core.scheme.custom_resources.schema import ANYTHING
-from moorings_core.scheme.kinds import built_in
-from moorings_core.scheme.omitempty import with_empty_fields
-from moorings_core.scheme.schema import Schema, named
+from moorings_core.base.limits import LARGE_BYTES
+from moorings_core.base.scheme.custom_resources.schema import ANYTHING
+from moorings_core.base.scheme.kinds import built_in
+from moorings_core.base.scheme.omitempty import with_empty_fields
+from moorings_core.base.scheme.schema import Schema, named
+from moorings_core.kubernetes.api.requests.context import Context, WriteOptions
+from moorings_core.kubernetes.api.server_side_apply import update_tracking
+from moorings_core.kubernetes.api.server_side_apply.field_paths import Path, children
+from moorings_core.kubernetes.api.server_side_apply.fields_v1 import METADATA, content
+from moorings_core.kubernetes.api.server_side_apply.managed_fields import UPDATE, Manager, track_create, track_update
 
 from .path_sets import decode
 

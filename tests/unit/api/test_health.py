@@ -4,10 +4,10 @@ import datetime
 
 import pytest
 
-from moorings_core.api.cache.collection import Stored
-from moorings_core.api.endpoints.health import Health, checks, readiness
-from moorings_core.api.serving.component_statuses import ComponentStatuses
-from moorings_core.http.message import Request
+from moorings_core.base.http.message import Request
+from moorings_core.kubernetes.api.cache.collection import Stored
+from moorings_core.kubernetes.api.endpoints.health import Health, checks, readiness
+from moorings_core.kubernetes.api.serving.component_statuses import ComponentStatuses
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Key
 

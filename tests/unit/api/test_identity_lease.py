@@ -1,8 +1,8 @@
 import json
 from datetime import UTC, datetime
 
-from moorings_core.api.endpoint_reconciler import Liveness
-from moorings_core.api.identity_lease import ADDRESS, STATUS, live_servers, status_of
+from moorings_core.kubernetes.api.endpoint_reconciler import Liveness
+from moorings_core.kubernetes.api.identity_lease import ADDRESS, STATUS, live_servers, status_of
 
 
 def lease(address: str, age: float) -> dict:

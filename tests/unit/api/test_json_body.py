@@ -7,9 +7,17 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.api.formats import json_body, json_encoding
-from moorings_core.api.formats.json_body import TOO_DEEP, count_values, deep_copy, equal, has_more_values, loads, truncate_nesting
-from moorings_core.limits import MAX_BODY_DEPTH
+from moorings_core.base.limits import MAX_BODY_DEPTH
+from moorings_core.kubernetes.api.formats import json_body, json_encoding
+from moorings_core.kubernetes.api.formats.json_body import (
+    TOO_DEEP,
+    count_values,
+    deep_copy,
+    equal,
+    has_more_values,
+    loads,
+    truncate_nesting,
+)
 
 TEXTS = [
     b'{"a":[1,-0,1.5e3,18446744073709551615,184467440737095516150,"\\u00e9\\ud83d\\ude00",true,null,{"b":{}}],"a":[]}',

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.api.formats.json_errors import END, syntax_error
+from moorings_core.kubernetes.api.formats.json_errors import END, syntax_error
 
 BEGIN = "looking for beginning of"
 

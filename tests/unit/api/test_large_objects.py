@@ -7,15 +7,15 @@ import threading
 import orjson
 import pytest
 
-from moorings_core.api.cache.collection import Stored
-from moorings_core.api.encoding import body_validation, codec
-from moorings_core.api.formats import json_body
-from moorings_core.api.formats.json_body import count_values
-from moorings_core.api.local_client import LocalClient
-from moorings_core.api.requests.context import SYSTEM, Context
+from moorings_core.base.http.message import Request
+from moorings_core.base.limits import LARGE_BYTES, MAX_OBJECT_BYTES, MAX_OBJECT_VALUES
 from moorings_core.client.resources import CONFIG_MAPS
-from moorings_core.http.message import Request
-from moorings_core.limits import LARGE_BYTES, MAX_OBJECT_BYTES, MAX_OBJECT_VALUES
+from moorings_core.kubernetes.api.cache.collection import Stored
+from moorings_core.kubernetes.api.encoding import body_validation, codec
+from moorings_core.kubernetes.api.formats import json_body
+from moorings_core.kubernetes.api.formats.json_body import count_values
+from moorings_core.kubernetes.api.local_client import LocalClient
+from moorings_core.kubernetes.api.requests.context import SYSTEM, Context
 from moorings_core.ports.client import Create, Patch
 from moorings_core.ports.errors import BadRequest, RequestEntityTooLarge
 

@@ -2,9 +2,9 @@
 
 import pytest
 
-from moorings_core.api.local_client import LocalClient
-from moorings_core.api.requests.context import User
 from moorings_core.client.resources import CONFIG_MAPS
+from moorings_core.kubernetes.api.local_client import LocalClient
+from moorings_core.kubernetes.api.requests.context import User
 from moorings_core.ports.client import Patch
 
 CONFIGURATION = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c"}, "data": {"a": "1"}}

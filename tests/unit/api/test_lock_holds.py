@@ -12,11 +12,11 @@ import time
 
 import pytest
 
-from moorings_core.api.formats import json_body, json_encoding
-from moorings_core.api.server_side_apply.apply import apply_configuration
-from moorings_core.api.server_side_apply.managed_fields import APPLY, UPDATE, Manager, track_create
-from moorings_core.limits import MAX_OBJECT_VALUES
-from moorings_core.scheme.schema import named
+from moorings_core.base.limits import MAX_OBJECT_VALUES
+from moorings_core.base.scheme.schema import named
+from moorings_core.kubernetes.api.formats import json_body, json_encoding
+from moorings_core.kubernetes.api.server_side_apply.apply import apply_configuration
+from moorings_core.kubernetes.api.server_side_apply.managed_fields import APPLY, UPDATE, Manager, track_create
 
 pytestmark = pytest.mark.slow
 

@@ -5,11 +5,11 @@ import asyncio
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from moorings_core.api.collectors import LabelledHistogram
-from moorings_core.api.endpoints import metrics_endpoint
-from moorings_core.api.endpoints.metrics_endpoint import Metrics
-from moorings_core.api.requests.request_info import parse
-from moorings_core.limits import MAX_METRIC_SERIES
+from moorings_core.base.limits import MAX_METRIC_SERIES
+from moorings_core.kubernetes.api.collectors import LabelledHistogram
+from moorings_core.kubernetes.api.endpoints import metrics_endpoint
+from moorings_core.kubernetes.api.endpoints.metrics_endpoint import Metrics
+from moorings_core.kubernetes.api.requests.request_info import parse
 
 POD = parse("/api/v1/namespaces/d/pods/p")
 

@@ -9,11 +9,11 @@ from hypothesis import given
 from hypothesis import strategies as some
 from prometheus_client.parser import text_string_to_metric_families
 
-from moorings_core.api.endpoints.metrics_endpoint import Metrics
-from moorings_core.api.endpoints.non_resource_urls import prefers_protobuf
-from moorings_core.api.requests.request_info import parse
-from moorings_core.monitoring.native_histogram import MAX_BUCKETS, ZERO_THRESHOLD, NativeHistogram
-from moorings_core.protos import prometheus_pb2 as prometheus
+from moorings_core.base.monitoring.native_histogram import MAX_BUCKETS, ZERO_THRESHOLD, NativeHistogram
+from moorings_core.base.protos import prometheus_pb2 as prometheus
+from moorings_core.kubernetes.api.endpoints.metrics_endpoint import Metrics
+from moorings_core.kubernetes.api.endpoints.non_resource_urls import prefers_protobuf
+from moorings_core.kubernetes.api.requests.request_info import parse
 
 POD = parse("/api/v1/namespaces/d/pods/p")
 VALUES = some.lists(some.floats(0, 1e30), max_size=300)

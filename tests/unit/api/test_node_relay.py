@@ -6,13 +6,13 @@ import tracemalloc
 
 import pytest
 
-from moorings_core import patience
-from moorings_core.api.aggregator.aggregation import remote_headers
-from moorings_core.api.requests.context import User
-from moorings_core.api.tunnels import node_relay
-from moorings_core.api.tunnels.node_relay import Endpoint, NodeRelay
-from moorings_core.http.message import Request
-from moorings_core.http.server import HttpServer
+from moorings_core.base import patience
+from moorings_core.base.http.message import Request
+from moorings_core.base.http.server import HttpServer
+from moorings_core.kubernetes.api.aggregator.aggregation import remote_headers
+from moorings_core.kubernetes.api.requests.context import User
+from moorings_core.kubernetes.api.tunnels import node_relay
+from moorings_core.kubernetes.api.tunnels.node_relay import Endpoint, NodeRelay
 from moorings_core.ports.errors import ApiError, BadRequest, ServiceUnavailable
 
 ANSWER = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"

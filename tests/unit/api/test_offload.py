@@ -7,9 +7,9 @@ import threading
 
 import pytest
 
-from moorings_core import patience
-from moorings_core.api.offload import Offload, await_on_loop, is_worker, on_loop
-from moorings_core.limits import LARGE_BYTES, MAX_LARGE_REQUESTS
+from moorings_core.base import patience
+from moorings_core.base.limits import LARGE_BYTES, MAX_LARGE_REQUESTS
+from moorings_core.kubernetes.api.offload import Offload, await_on_loop, is_worker, on_loop
 
 LARGE = LARGE_BYTES + 1
 

@@ -5,11 +5,11 @@ from contextlib import suppress
 
 import pytest
 
-from moorings_core.api import bootstrap
-from moorings_core.api.aggregator.aggregation import GROUP, MANAGED, Aggregator
-from moorings_core.api.endpoint_reconciler import _lead_to
 from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS as DEFINITIONS
 from moorings_core.client.resources import ENDPOINT_SLICES
+from moorings_core.kubernetes.api import bootstrap
+from moorings_core.kubernetes.api.aggregator.aggregation import GROUP, MANAGED, Aggregator
+from moorings_core.kubernetes.api.endpoint_reconciler import _lead_to
 from moorings_core.ports.errors import Conflict
 from moorings_testing import until
 

@@ -8,8 +8,16 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.api.patch import KeyMissing, PatchDoesNotFit, PatchError, PatchTooLarge, json_patch, merge_patch, strategic_patch
-from moorings_core.scheme.schema import named
+from moorings_core.base.scheme.schema import named
+from moorings_core.kubernetes.api.patch import (
+    KeyMissing,
+    PatchDoesNotFit,
+    PatchError,
+    PatchTooLarge,
+    json_patch,
+    merge_patch,
+    strategic_patch,
+)
 
 DEPLOYMENT, POD, SERVICE = (named(f"io.k8s.api.{n}") for n in ("apps.v1.Deployment", "core.v1.Pod", "core.v1.Service"))
 

@@ -6,9 +6,9 @@ import tracemalloc
 
 import pytest
 
-from moorings_core.api.tunnels import proxy_rewrite
-from moorings_core.api.tunnels.proxy_rewrite import backend_path, prefix_of, redirect_to_directory, rewrite_response, rewrite_url
-from moorings_core.http.message import Request, Response
+from moorings_core.base.http.message import Request, Response
+from moorings_core.kubernetes.api.tunnels import proxy_rewrite
+from moorings_core.kubernetes.api.tunnels.proxy_rewrite import backend_path, prefix_of, redirect_to_directory, rewrite_response, rewrite_url
 
 PREFIX = "/api/v1/namespaces/d/pods/web:80/proxy"
 HOSTS = ("10.64.0.1:80", "api.example:6443")

@@ -9,19 +9,19 @@ from dataclasses import replace
 
 import pytest
 
-from moorings_core import patience
-from moorings_core.api.formats.json_body import deep_copy
-from moorings_core.api.reading.reads import ListOptions
-from moorings_core.api.reading.watches import INITIAL_END, Watcher, WatchOptions
-from moorings_core.api.requests.context import Context, WriteOptions
-from moorings_core.api.server import ApiServer, ServerOptions
-from moorings_core.api.writing.write_options import decode_delete_options
-from moorings_core.pki.jwt_keys import TokenSigner
+from moorings_core.base import patience
+from moorings_core.base.pki.jwt_keys import TokenSigner
+from moorings_core.kubernetes.api.formats.json_body import deep_copy
+from moorings_core.kubernetes.api.reading.reads import ListOptions
+from moorings_core.kubernetes.api.reading.watches import INITIAL_END, Watcher, WatchOptions
+from moorings_core.kubernetes.api.requests.context import Context, WriteOptions
+from moorings_core.kubernetes.api.server import ApiServer, ServerOptions
+from moorings_core.kubernetes.api.writing.write_options import decode_delete_options
+from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import AlreadyExists, ApiError, BadRequest, Conflict, Expired, Invalid, NotFound
 from moorings_core.ports.objects import Key, Resource
 from moorings_core.ports.store import Compacted
-from moorings_core.store.memory import MemoryStore
 
 NAMESPACES = Resource("", "v1", "namespaces", "Namespace", False)
 MAPS = Resource("", "v1", "configmaps", "ConfigMap", True)
@@ -153,7 +153,7 @@ async def test_a_list_waits_for_its_resource_version_until_a_timeout(api, monkey
     await asyncio.sleep(0)
     await api.put("b")
     assert await waiting == ["a", "b"]
-    monkeypatch.setattr("moorings_core.api.reading.reads.NEWEST_WAIT", 0.01)
+    monkeypatch.setattr("moorings_core.kubernetes.api.reading.reads.NEWEST_WAIT", 0.01)
     with pytest.raises(ApiError, match="Too large resource version") as caught:
         await api.names(version=str(version + 1000))
     assert (caught.value.code, caught.value.status()["details"]["retryAfterSeconds"]) == (504, 1)
@@ -226,7 +226,7 @@ async def test_a_streaming_list_ends_with_the_initial_events_bookmark(api):
 
 
 async def test_bookmarks_advance_without_changes_of_the_resource(api, monkeypatch):
-    monkeypatch.setattr("moorings_core.api.reading.watches.BOOKMARK_SECONDS", 0.01)
+    monkeypatch.setattr("moorings_core.kubernetes.api.reading.watches.BOOKMARK_SECONDS", 0.01)
     version = str(api.core.cache.revision)
     await api.core.writer.create(api.core.kind(NAMESPACES), "", {"metadata": {"name": "f"}}, Context())
     events = await api.watch(1, version=version, bookmarks=True)
@@ -234,7 +234,7 @@ async def test_bookmarks_advance_without_changes_of_the_resource(api, monkeypatc
 
 
 async def test_a_watch_from_compacted_history_is_expired(api, monkeypatch):
-    monkeypatch.setattr("moorings_core.api.cache.collection.HISTORY", 5)
+    monkeypatch.setattr("moorings_core.kubernetes.api.cache.collection.HISTORY", 5)
     await api.put("a")
     since = str(api.core.cache.revision)
     for number in range(6):
@@ -267,7 +267,7 @@ async def test_a_watch_that_was_made_before_its_collection_was_dropped_sees_chan
 
 
 async def test_a_watcher_with_a_full_backlog_is_closed(api, monkeypatch):
-    monkeypatch.setattr("moorings_core.api.reading.watches.MAX_BACKLOG", 3)
+    monkeypatch.setattr("moorings_core.kubernetes.api.reading.watches.MAX_BACKLOG", 3)
     watcher = Watcher(api.core.cache, MAPS, WatchOptions(version=str(api.core.cache.revision)))
     stream = watcher.events(api.core.reader)
     first = asyncio.create_task(anext(stream))
@@ -410,7 +410,7 @@ async def test_a_dry_run_stores_nothing(api):
 
 
 async def test_the_server_compacts_the_store(tmp_path, monkeypatch):
-    monkeypatch.setattr("moorings_core.api.server.HISTORY_STEP", 0.01)
+    monkeypatch.setattr("moorings_core.kubernetes.api.server.HISTORY_STEP", 0.01)
     store = await MemoryStore.open(tmp_path, {})
     signer = TokenSigner.load_or_create(tmp_path / "sa.key", "test")
     server = ApiServer(ServerOptions(ClusterConfig(), "", signer, "127.0.0.1"), store)

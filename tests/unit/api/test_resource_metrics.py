@@ -4,21 +4,21 @@ import asyncio
 
 import pytest
 
-from moorings_core.api.requests.context import MASTERS, User
-from moorings_core.api.resource_metrics import samples, scraper
-from moorings_core.api.resource_metrics.objects import GROUP, NODE_METRICS, POD_METRICS
-from moorings_core.api.server import ApiServer, ServerOptions
+from moorings_core.base.http.message import Response
+from moorings_core.base.http.server import HttpServer
+from moorings_core.base.pki.jwt_keys import TokenSigner
 from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import Credentials
 from moorings_core.client.resources import NODES, PODS, SERVICE_ACCOUNTS
-from moorings_core.http.message import Response
-from moorings_core.http.server import HttpServer
-from moorings_core.pki.jwt_keys import TokenSigner
+from moorings_core.kubernetes.api.requests.context import MASTERS, User
+from moorings_core.kubernetes.api.resource_metrics import samples, scraper
+from moorings_core.kubernetes.api.resource_metrics.objects import GROUP, NODE_METRICS, POD_METRICS
+from moorings_core.kubernetes.api.server import ApiServer, ServerOptions
+from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import NotFound, ServiceUnavailable
 from moorings_core.ports.objects import Key, Resource, name_of
 from moorings_core.ports.simulation import SIMULATED
-from moorings_core.store.memory import MemoryStore
 from moorings_testing import builders, until
 
 API_SERVICES = Resource("apiregistration.k8s.io", "v1", "apiservices", "APIService", False)

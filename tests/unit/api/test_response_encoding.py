@@ -2,9 +2,9 @@
 
 import pytest
 
-from moorings_core.api.encoding.response_encoding import ResponseEncoder
-from moorings_core.http.message import Request, Response
-from moorings_core.scheme.kinds import built_in
+from moorings_core.base.http.message import Request, Response
+from moorings_core.base.scheme.kinds import built_in
+from moorings_core.kubernetes.api.encoding.response_encoding import ResponseEncoder
 
 MAPS = "/api/v1/configmaps"
 PLAIN, LINES = b'{"a":[1],"b":"x"}', b'{\n  "a": [\n    1\n  ],\n  "b": "x"\n}'

@@ -4,9 +4,9 @@ import random
 
 import pytest
 
-from moorings_core.api.reading.reads import ListOptions
 from moorings_core.client.resources import CONFIG_MAPS, NAMESPACES, PODS
-from moorings_core.store.memory import MemoryStore
+from moorings_core.kubernetes.api.reading.reads import ListOptions
+from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_testing import config_map, pod
 
 

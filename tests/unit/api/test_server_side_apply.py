@@ -8,13 +8,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.api.server_side_apply import configuration_validation
-from moorings_core.api.server_side_apply.apply import LAST_APPLIED, apply_configuration
-from moorings_core.api.server_side_apply.managed_fields import APPLY, UPDATE, Manager, track_create, track_update
-from moorings_core.api.server_side_apply.object_merge import merge
+from moorings_core.base.scheme.custom_resources.schema import CustomSchema
+from moorings_core.base.scheme.schema import named
+from moorings_core.kubernetes.api.server_side_apply import configuration_validation
+from moorings_core.kubernetes.api.server_side_apply.apply import LAST_APPLIED, apply_configuration
+from moorings_core.kubernetes.api.server_side_apply.managed_fields import APPLY, UPDATE, Manager, track_create, track_update
+from moorings_core.kubernetes.api.server_side_apply.object_merge import merge
 from moorings_core.ports.errors import ApiError, BadRequest, Conflict
-from moorings_core.scheme.custom_resources.schema import CustomSchema
-from moorings_core.scheme.schema import named
 
 from . import path_sets
 from .path_sets import decode, fields_of

@@ -7,17 +7,17 @@ import contextlib
 
 import pytest
 
-from moorings_core.api.bootstrap import create_missing, objects
-from moorings_core.api.local_client import LocalClient
-from moorings_core.api.requests.context import Context, User, WriteOptions
-from moorings_core.api.rest_storage import RestStorage
 from moorings_core.client.resources import IP_ADDRESSES, SERVICE_CIDRS, SERVICES
+from moorings_core.kubernetes.api.bootstrap import create_missing, objects
+from moorings_core.kubernetes.api.local_client import LocalClient
+from moorings_core.kubernetes.api.requests.context import Context, User, WriteOptions
+from moorings_core.kubernetes.api.rest_storage import RestStorage
+from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.client import Create, Delete
 from moorings_core.ports.cluster import ClusterConfig, ServicesConfig
 from moorings_core.ports.errors import AlreadyExists, ApiError, Invalid
 from moorings_core.ports.objects import Key
 from moorings_core.ports.store import DeleteRecord
-from moorings_core.store.memory import MemoryStore
 
 USER = User("test", ("system:masters",))
 BOTH = ("10.97.0.0/16", "fd97::/112")

@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
-from moorings_core.api.allocation import node_ports
-from moorings_core.api.cache import watch_cache
 from moorings_core.client.resources import RESOURCE_QUOTAS, SERVICES
+from moorings_core.kubernetes.api.allocation import node_ports
+from moorings_core.kubernetes.api.cache import watch_cache
 from moorings_core.ports.errors import Conflict
 from moorings_core.ports.objects import Key
 from moorings_testing.builders import service

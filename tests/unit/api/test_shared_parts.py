@@ -6,11 +6,11 @@ import orjson
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.api.cache.shared_parts import share_parts
-from moorings_core.api.cache.watch_cache import WatchCache
+from moorings_core.kubernetes.api.cache.shared_parts import share_parts
+from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
+from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.objects import Key
 from moorings_core.ports.store import PutRecord
-from moorings_core.store.memory import MemoryStore
 from tests.support.examples import examples
 
 NAMES = st.sampled_from("ab")

@@ -2,7 +2,7 @@
 
 import tracemalloc
 
-from moorings_core.api.cache.watch_cache import put_record
+from moorings_core.kubernetes.api.cache.watch_cache import put_record
 from moorings_core.ports.store import DeleteRecord, PutRecord
 
 

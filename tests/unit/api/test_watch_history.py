@@ -8,11 +8,11 @@ from contextlib import aclosing, nullcontext
 import orjson
 import pytest
 
-from moorings_core.api.cache import collection
-from moorings_core.api.encoding.codec import OutputOptions
-from moorings_core.api.reading.watches import Watcher, WatchOptions
-from moorings_core.api.serving.watch_stream import WatchStream
 from moorings_core.client.resources import CONFIG_MAPS, EVENTS
+from moorings_core.kubernetes.api.cache import collection
+from moorings_core.kubernetes.api.encoding.codec import OutputOptions
+from moorings_core.kubernetes.api.reading.watches import Watcher, WatchOptions
+from moorings_core.kubernetes.api.serving.watch_stream import WatchStream
 from moorings_core.ports.errors import Expired
 from moorings_core.ports.objects import Key
 

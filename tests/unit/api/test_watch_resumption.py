@@ -2,12 +2,12 @@
 
 import pytest
 
-from moorings_core.api.cache.watch_cache import WatchCache
+from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
+from moorings_core.kubernetes.store import sqlite
+from moorings_core.kubernetes.store.memory import MemoryStore
+from moorings_core.kubernetes.store.sqlite import SqliteStore
+from moorings_core.kubernetes.store.swap import SwappableStore
 from moorings_core.ports.store import DeleteRecord, PutRecord
-from moorings_core.store import sqlite
-from moorings_core.store.memory import MemoryStore
-from moorings_core.store.sqlite import SqliteStore
-from moorings_core.store.swap import SwappableStore
 
 PLURALS = ("written", "deleted", "emptied", "untouched")
 

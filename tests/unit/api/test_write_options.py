@@ -5,13 +5,13 @@ import datetime
 import orjson
 import pytest
 
-from moorings_core.api.requests.context import Context, WriteOptions
-from moorings_core.api.requests.request_info import parse
-from moorings_core.api.writing import deletions
-from moorings_core.api.writing.write_options import parse_delete_options, parse_write_options
-from moorings_core.apis.registry import strategy_of
+from moorings_core.base.http.message import Request
 from moorings_core.client.resources import PODS
-from moorings_core.http.message import Request
+from moorings_core.kubernetes.api.requests.context import Context, WriteOptions
+from moorings_core.kubernetes.api.requests.request_info import parse
+from moorings_core.kubernetes.api.writing import deletions
+from moorings_core.kubernetes.api.writing.write_options import parse_delete_options, parse_write_options
+from moorings_core.kubernetes.apis.registry import strategy_of
 from moorings_core.ports.errors import BadRequest, Invalid
 
 MAP = "/api/v1/namespaces/d/configmaps/m"

@@ -6,10 +6,10 @@ import re
 
 import pytest
 
-from moorings_core.api.local_client import LocalClient
-from moorings_core.api.requests.context import User
-from moorings_core.api.writing.lease_renewal import renewed
 from moorings_core.client.resources import LEASES, PODS
+from moorings_core.kubernetes.api.local_client import LocalClient
+from moorings_core.kubernetes.api.requests.context import User
+from moorings_core.kubernetes.api.writing.lease_renewal import renewed
 from moorings_core.ports.client import Create, Update
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Resource
@@ -106,7 +106,7 @@ async def test_a_renewal_of_a_lease_is_stored_as_any_update_would_be(api, monkey
         return str(new) if isinstance(new, ApiError) else comparable(new)
 
     quick = await update("a")
-    monkeypatch.setattr("moorings_core.api.writing.write_planner.renewed", lambda *_: None)
+    monkeypatch.setattr("moorings_core.kubernetes.api.writing.write_planner.renewed", lambda *_: None)
     assert quick == await update("b")
 
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import orjson
 import pytest
 
-from moorings_core.api.formats import yaml_body
-from moorings_core.api.formats.yaml_body import YamlError, parse
-from moorings_core.limits import MAX_YAML_IN_PROCESS_BYTES
+from moorings_core.base.limits import MAX_YAML_IN_PROCESS_BYTES
+from moorings_core.kubernetes.api.formats import yaml_body
+from moorings_core.kubernetes.api.formats.yaml_body import YamlError, parse
 
 LAUGHS = b"a: &a [x,x,x,x,x,x,x,x,x]\n" + b"".join(
     b"%c: &%c [%b]\n" % (letter, letter, b",".join([b"*%c" % (letter - 1)] * 9)) for letter in b"bcdefghijkl"

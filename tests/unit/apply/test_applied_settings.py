@@ -2,11 +2,11 @@
 
 import pytest
 
-from moorings_core.api.identity_lease import IdentityLease
+from moorings_core.clusters.restarts.applied_settings import FILE, AppliedSettings
+from moorings_core.clusters.restarts.server import ServerRestarts
+from moorings_core.clusters.restarts.settings import OF_SERVERS, config_of
+from moorings_core.kubernetes.api.identity_lease import IdentityLease
 from moorings_core.ports.errors import MooringsError
-from moorings_core.restarts.settings import OF_SERVERS, config_of
-from moorings_core.server.applied_settings import FILE, AppliedSettings
-from moorings_core.server.restarts import ServerRestarts
 
 OLD = "server: {audit: {keep: 1}}"
 NEW = "server: {audit: {keep: 2}}"

@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_core.restarts.settings import OF_AGENTS, OF_SERVERS, config_of, differing, settings_of, with_settings
+from moorings_core.clusters.restarts.settings import OF_AGENTS, OF_SERVERS, config_of, differing, settings_of, with_settings
 
 BEFORE = "lab: {nodes: [{count: 1}]}"
 AFTER = """

@@ -8,9 +8,9 @@ from moorings_core.capacity import trace_generator
 from moorings_core.capacity.compaction import compact, holds, lower_bound
 from moorings_core.capacity.trace import Row
 from moorings_core.client.resources import NODES, REPLICA_SETS
-from moorings_core.scheduler.offline import OfflineScheduler
-from moorings_core.scheduler.profiles.packing import PACKING
-from moorings_core.scheduler.profiles.profile import DEFAULT_PROFILE
+from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
+from moorings_core.kubernetes.scheduler.profiles.packing import PACKING
+from moorings_core.kubernetes.scheduler.profiles.profile import DEFAULT_PROFILE
 from moorings_testing import builders as b
 
 

@@ -11,11 +11,11 @@ from moorings_core.capacity.errors import BadInput
 from moorings_core.capacity.manifests import Manifest
 from moorings_core.capacity.scenario import Scenario, answer
 from moorings_core.client import resources as r
-from moorings_core.controllers.deployment_revisions import new_set, split_replica_sets
-from moorings_core.scheduler.offline import OfflineScheduler
-from moorings_core.scheduler.profiles.packing import PACKING
-from moorings_core.scheduler.profiles.profile import DEFAULT_PROFILE
-from moorings_core.scheduler.scheduler import Scheduler
+from moorings_core.kubernetes.controllers.deployment_revisions import new_set, split_replica_sets
+from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
+from moorings_core.kubernetes.scheduler.profiles.packing import PACKING
+from moorings_core.kubernetes.scheduler.profiles.profile import DEFAULT_PROFILE
+from moorings_core.kubernetes.scheduler.scheduler import Scheduler
 from moorings_testing import builders as b
 from moorings_testing import until
 

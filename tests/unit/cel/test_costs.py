@@ -4,8 +4,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.cel import checked_ast, cost_estimator, schema_size, type_checker
-from moorings_core.cel.ranges import ENDLESS, Range
+from moorings_core.base.cel import checked_ast, cost_estimator, schema_size, type_checker
+from moorings_core.base.cel.ranges import ENDLESS, Range
 
 TEXT, NUMBER = {"type": "string"}, {"type": "integer"}
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from moorings_core import cel
-from moorings_core.cel.library.authorization import authorizer
+from moorings_core.base import cel
+from moorings_core.base.cel.library.authorization import authorizer
 
 VALUES = {
     "quantity('15').asInteger()": 15,

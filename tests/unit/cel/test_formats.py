@@ -2,10 +2,10 @@
 
 import pytest
 
-from moorings_core import cel
-from moorings_core.cel.library.formats import NAMES
-from moorings_core.scheme.custom_resources.cel_rules import Outcome, RuleNode
-from moorings_core.values.names import LABEL_1035_WORDS, LABEL_WORDS, QUALIFIED_WORDS, SUBDOMAIN_WORDS, VALUE_WORDS
+from moorings_core.base import cel
+from moorings_core.base.cel.library.formats import NAMES
+from moorings_core.base.scheme.custom_resources.cel_rules import Outcome, RuleNode
+from moorings_core.base.values.names import LABEL_1035_WORDS, LABEL_WORDS, QUALIFIED_WORDS, SUBDOMAIN_WORDS, VALUE_WORDS
 
 FITTING = {
     "dns1123Label": ["my-label-name", "1a"],

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core import cel
+from moorings_core.base import cel
 
 pytestmark = pytest.mark.slow
 

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from moorings_core import cel
+from moorings_core.base import cel
 
 RUNS = 2000
 

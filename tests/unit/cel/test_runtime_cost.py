@@ -2,10 +2,10 @@
 
 import pytest
 
-from moorings_core import cel
-from moorings_core.cel.library.authorization import authorizer
-from moorings_core.cel.runtime_cost import MAX_CONDITIONS_COST
-from moorings_core.scheme.custom_resources.cel_rules import Outcome, RuleNode
+from moorings_core.base import cel
+from moorings_core.base.cel.library.authorization import authorizer
+from moorings_core.base.cel.runtime_cost import MAX_CONDITIONS_COST
+from moorings_core.base.scheme.custom_resources.cel_rules import Outcome, RuleNode
 
 ASKED = "authorizer.path('/x').check('get').allowed()"
 EXHAUSTED = "validation failed due to running out of cost budget, no further validation rules will be run"

@@ -12,7 +12,7 @@ from tests.support.dry_runs import ELSEWHERE, OF_A_LAB, OF_A_SERVER, plan_of
 from tests.support.server_data import make_data
 
 from moorings_core import cli
-from moorings_core.pki.authority import Authority
+from moorings_core.base.pki.authority import Authority
 
 DAEMONS = {"chart apply", "chart controller", "chart uninstall", "cloud run", "cloud speaker", "cni serve", "csi", "proxy"}
 LAB_MANAGERS = {"up", "down", "demo", "kubeconfig", "export kubeconfig"}

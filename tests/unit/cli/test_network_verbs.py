@@ -8,9 +8,9 @@ from tests.support.dry_runs import plan_of
 from moorings_cni import cli
 from moorings_cni.network_policy import trace
 from moorings_cni.transports.wireguard.rotation import rotate
+from moorings_core.base.terminal.plan_review import Preview
 from moorings_core.client.resources import NODES
 from moorings_core.ports.network import WIREGUARD_KEY
-from moorings_core.terminal.plan_review import Preview
 
 
 def test_the_name_of_a_rule_sends_no_control_characters_to_the_terminal(monkeypatch, tmp_path):

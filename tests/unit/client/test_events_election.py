@@ -7,7 +7,7 @@ import tracemalloc
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.client.events import BURST, MAX_QUEUE, EventRecorder
 from moorings_core.client.leader_election import LeaderElector
 from moorings_core.client.resources import EVENTS, LEASES

@@ -7,11 +7,11 @@ from contextlib import aclosing
 import pytest
 
 from moorings_cni.flows.flow_log import MAX_WAITING_RECORDS, Reader
-from moorings_core import patience
+from moorings_core.base import patience
+from moorings_core.base.http.message import Request
 from moorings_core.client.flows import relay
 from moorings_core.client.flows.reader import encode
 from moorings_core.client.flows.selection import Selection
-from moorings_core.http.message import Request
 from moorings_core.ports.errors import BadRequest, MethodNotAllowed, TooManyRequests
 
 

@@ -10,13 +10,13 @@ from h2.config import H2Configuration
 from h2.connection import H2Connection
 from h2.errors import ErrorCodes
 
-from moorings_core import patience
+from moorings_core.base import patience
+from moorings_core.base.http.http2 import server_connection
+from moorings_core.base.http.message import Response
+from moorings_core.base.limits import MAX_HTTP2_CONTROL_FRAMES, MAX_HTTP2_HEADER_BYTES
 from moorings_core.client.http import HttpClient
 from moorings_core.client.http2_connection import WINDOW
 from moorings_core.client.resources import NODES, PODS
-from moorings_core.http.http2 import server_connection
-from moorings_core.http.message import Response
-from moorings_core.limits import MAX_HTTP2_CONTROL_FRAMES, MAX_HTTP2_HEADER_BYTES
 from moorings_core.ports.errors import BadRequest, NotFound, ServerTimeout, ServiceUnavailable
 from tests.unit.http.http2_peers import LARGE, Served, until
 

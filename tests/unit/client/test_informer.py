@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core import patience, time_slice
+from moorings_core.base import patience, time_slice
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NODES
 from moorings_core.ports.client import ObjectList, WatchEvent

@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.client.keyed_worker import KeyedWorker
 
 

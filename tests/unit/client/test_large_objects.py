@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from moorings_core.base.limits import LARGE_CACHED_BYTES
 from moorings_core.client.large_objects import is_large
-from moorings_core.limits import LARGE_CACHED_BYTES
 
 
 def test_managed_fields_do_not_make_an_object_large():

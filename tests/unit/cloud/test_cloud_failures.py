@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from moorings_cloud.engine.errors import AccessDenied, InvalidConfiguration
 from moorings_cloud.engine.provider import Instance
-from moorings_core import problems
+from moorings_core.base import problems
 from moorings_core.client.resources import NODES, SERVICES
 from moorings_core.health.cluster_findings import load_balancers
 from moorings_core.ports.cloud import UNINITIALIZED

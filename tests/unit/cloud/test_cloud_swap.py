@@ -12,7 +12,6 @@ from tests.support.packages import importable, install
 
 from moorings_cloud.controller.services import FINALIZER
 from moorings_cloud.engine.errors import QuotaExceeded
-from moorings_core.api.apiextensions import backend_swap_crd
 from moorings_core.client.cloud_view import ADDRESSES, addresses_by_cloud, seen_by
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.events import EventRecorder
@@ -20,6 +19,7 @@ from moorings_core.client.resources import BACKEND_SWAPS, CONFIG_MAPS, SERVICES
 from moorings_core.config import load_text, with_cloud
 from moorings_core.config.cloud_choice import DRAIN, ERROR, IN_USE, LEAVING
 from moorings_core.ports.server import ServerContext
+from moorings_core.swaps.api import backend_swap_crd
 from moorings_core.swaps.cloud import server as cloud_swap
 from moorings_core.swaps.cloud.server import ServerClouds
 from moorings_core.swaps.cloud.steps import CloudSteps

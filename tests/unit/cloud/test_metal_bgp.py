@@ -3,9 +3,9 @@
 import pytest
 
 from moorings_cloud.metal import bgp
-from moorings_core.bird.configuration import configuration
-from moorings_core.bird.daemon import _names
-from moorings_core.bird.sessions import Part
+from moorings_core.network.bird.configuration import configuration
+from moorings_core.network.bird.daemon import _names
+from moorings_core.network.bird.sessions import Part
 from moorings_core.ports.network import NetworkError
 
 PEER = {"address": "192.0.2.1", "asn": 64513}

@@ -16,7 +16,7 @@ from moorings_cloud.metal.metallb import definitions
 from moorings_cloud.metal.pool_definition import POOLS
 from moorings_cloud.metal.pools import parse_pools
 from moorings_cloud.metal.shared_addresses import sharing_of
-from moorings_core import problems
+from moorings_core.base import problems
 from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS, EVENTS, LEASES, NODES, SERVICES
 from moorings_core.ports.errors import Conflict, Invalid, ServiceUnavailable
 from moorings_core.ports.objects import Key

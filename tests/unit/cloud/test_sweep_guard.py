@@ -12,8 +12,8 @@ from moorings_cloud.cli import cloud as command
 from moorings_cloud.cli import verbs
 from moorings_cloud.controller.component import CloudController
 from moorings_cloud.engine.model import Observed
-from moorings_core.http.message import Response
-from moorings_core.pki.kubeconfig import kubeconfig
+from moorings_core.base.http.message import Response
+from moorings_core.base.pki.kubeconfig import kubeconfig
 
 from .memory_cloud import MemoryCloud
 

@@ -3,9 +3,9 @@
 from dataclasses import replace
 from ipaddress import ip_interface
 
-from moorings_core.operations.clusters.host_facts import HostFacts
-from moorings_core.operations.clusters.hosts import Host, Target
-from moorings_core.operations.clusters.packages import possible_needs
+from moorings_core.clusters.lifecycle.host_facts import HostFacts
+from moorings_core.clusters.lifecycle.hosts import Host, Target
+from moorings_core.clusters.lifecycle.packages import possible_needs
 
 CLEAN = HostFacts(
     architecture="x86_64",

@@ -7,7 +7,7 @@ import os
 import subprocess
 from pathlib import Path
 
-from moorings_core.operations.clusters.ssh import PREAMBLE
+from moorings_core.clusters.lifecycle.ssh import PREAMBLE
 
 DIRECTORIES = (
     "bin",

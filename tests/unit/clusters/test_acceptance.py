@@ -11,12 +11,12 @@ import pytest
 import yaml
 
 from moorings_cloud.gce.logged_calls import operation_of
-from moorings_core import call_log
-from moorings_core.operations.acceptance import cleanup, transcript, trial_file
-from moorings_core.operations.clusters.cluster_text import ClusterFile
-from moorings_core.operations.clusters.errors import Refused
+from moorings_core.base import call_log
+from moorings_core.base.terminal.signals import Interruptions
+from moorings_core.clusters.acceptance import cleanup, transcript, trial_file
+from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
+from moorings_core.clusters.lifecycle.errors import Refused
 from moorings_core.ports.findings import Finding
-from moorings_core.terminal.signals import Interruptions
 from moorings_labs.bundled.cluster_files import by_name
 from tests.support.transcripts import Transcript
 
@@ -132,8 +132,8 @@ def test_a_comparison_names_the_failures_and_responses_that_the_double_lacks():
 def test_deferred_work_ends_despite_signals_and_a_closed_output(number):
     script = f"""
 import signal
-from moorings_core.terminal.progress import step
-from moorings_core.terminal.signals import Interruptions
+from moorings_core.base.terminal.progress import step
+from moorings_core.base.terminal.signals import Interruptions
 
 signal.signal({number:d}, signal.SIG_DFL)
 interruptions = Interruptions()

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core.operations.clusters.apt import UNFINISHED_PACKAGES
-from moorings_core.operations.clusters.packages import install_script
+from moorings_core.clusters.lifecycle.apt import UNFINISHED_PACKAGES
+from moorings_core.clusters.lifecycle.packages import install_script
 from moorings_testing.waiting import until
 
 from .private_apt import PrivateApt
@@ -36,7 +36,7 @@ async def test_each_lock_is_awaited(apt: PrivateApt, lock: str) -> None:
 
 
 def test_a_lock_that_stays_is_reported(apt: PrivateApt, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("moorings_core.operations.clusters.apt.LOCK_SECONDS", 0)
+    monkeypatch.setattr("moorings_core.clusters.lifecycle.apt.LOCK_SECONDS", 0)
     with (apt.root / "var/lib/dpkg/lock-frontend").open("w") as file:
         fcntl.lockf(file, fcntl.LOCK_EX)
         done = apt.run(install_script(["runtime"]))

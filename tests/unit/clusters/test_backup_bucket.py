@@ -6,11 +6,11 @@ from types import SimpleNamespace
 import pytest
 
 from moorings_core.client.resources import CONFIG_MAPS
+from moorings_core.clusters.lifecycle.backup_bucket import BackupBucket
+from moorings_core.clusters.lifecycle.backup_warnings import warn_if_unprotected
+from moorings_core.clusters.lifecycle.cluster_text import ClusterFile, completed
+from moorings_core.clusters.lifecycle.errors import Refused
 from moorings_core.config import cluster_map, load_text
-from moorings_core.operations.clusters.backup_bucket import BackupBucket
-from moorings_core.operations.clusters.backup_warnings import warn_if_unprotected
-from moorings_core.operations.clusters.cluster_text import ClusterFile, completed
-from moorings_core.operations.clusters.errors import Refused
 from moorings_core.ports.buckets import BucketUnavailable
 from moorings_core.ports.cluster import BackupsConfig
 from moorings_core.ports.provisioning import ClusterSettings

@@ -10,11 +10,11 @@ from packaging.specifiers import SpecifierSet
 from packaging.tags import parse_tag
 
 from moorings_core import cli
-from moorings_core.extras import LAB_PACKAGES
-from moorings_core.operations.bundles import building, downloads, repacking
-from moorings_core.operations.bundles.bundle import Bundle
-from moorings_core.operations.bundles.platforms import PYTHONS, Platform
-from moorings_core.operations.bundles.wheels import BundleError, Wheel
+from moorings_core.base.extras import LAB_PACKAGES
+from moorings_core.clusters.bundles import building, downloads, repacking
+from moorings_core.clusters.bundles.bundle import Bundle
+from moorings_core.clusters.bundles.platforms import PYTHONS, Platform
+from moorings_core.clusters.bundles.wheels import BundleError, Wheel
 
 ROOT = Path(__file__).parents[3]
 DEBIAN = Platform("3.11", "x86_64", 36)
@@ -128,7 +128,7 @@ def test_the_wheel_of_a_clone_has_its_sources_and_is_reproducible(tmp_path):
     assert first.sha256 == second.sha256
     with zipfile.ZipFile(first.path) as archive:
         names = archive.namelist()
-    assert {"moorings_core/scheme/facts.json", "moorings_cni/__init__.py", "moorings_labs/topologies/demo.yaml"} <= set(names)
+    assert {"moorings_core/base/scheme/facts.json", "moorings_cni/__init__.py", "moorings_labs/topologies/demo.yaml"} <= set(names)
     assert not [name for name in names if name.endswith((".pth", ".pyc"))]
 
 

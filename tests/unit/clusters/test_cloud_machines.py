@@ -7,18 +7,18 @@ from unittest.mock import AsyncMock, Mock
 
 import pytest
 
+from moorings_core.base.terminal.plan_review import Review
+from moorings_core.base.terminal.plans import PlanRefused
+from moorings_core.clusters.lifecycle import cloud_logins, deletion
+from moorings_core.clusters.lifecycle.cloud_machines import CloudMachines
+from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
+from moorings_core.clusters.lifecycle.creation import review_account
+from moorings_core.clusters.lifecycle.errors import Refused, StepFailed
+from moorings_core.clusters.lifecycle.ssh import Unreachable
 from moorings_core.config import backends
-from moorings_core.operations.clusters import cloud_logins, deletion
-from moorings_core.operations.clusters.cloud_machines import CloudMachines
-from moorings_core.operations.clusters.cluster_text import ClusterFile
-from moorings_core.operations.clusters.creation import review_account
-from moorings_core.operations.clusters.errors import Refused, StepFailed
-from moorings_core.operations.clusters.ssh import Unreachable
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.provisioning import CloudResource, ClusterSettings, HostKeysUnavailable, Machine, MachineState, ZoneExhausted
-from moorings_core.terminal.plan_review import Review
-from moorings_core.terminal.plans import PlanRefused
 
 FILE = ClusterFile.load(
     Path("gce.yaml"),

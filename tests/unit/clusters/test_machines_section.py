@@ -3,11 +3,11 @@ from pathlib import Path
 import pytest
 import yaml
 
+from moorings_core.clusters.apply import change_plan
+from moorings_core.clusters.lifecycle.cluster_text import ClusterFile, completed
+from moorings_core.clusters.lifecycle.errors import Refused
 from moorings_core.config import ConfigError, load_text
 from moorings_core.config.validation import validate
-from moorings_core.operations.apply import change_plan
-from moorings_core.operations.clusters.cluster_text import ClusterFile, completed
-from moorings_core.operations.clusters.errors import Refused
 from moorings_core.ports.provisioning import ClusterSettings
 
 SERVER = "{address: a, roles: [server]}"

@@ -9,11 +9,11 @@ from types import SimpleNamespace
 import pytest
 import yaml
 
+from moorings_core.base.pki.authority import Authority
 from moorings_core.client.resources import NODES
-from moorings_core.operations.clusters import growth, session
-from moorings_core.operations.clusters.cluster_text import ClusterFile
-from moorings_core.operations.clusters.ssh import Connection
-from moorings_core.pki.authority import Authority
+from moorings_core.clusters.lifecycle import growth, session
+from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
+from moorings_core.clusters.lifecycle.ssh import Connection
 from moorings_testing.api import in_memory_api
 
 from .hosts import facts_of

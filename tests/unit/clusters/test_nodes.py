@@ -4,12 +4,12 @@ import pytest
 
 from moorings_core.client.drain import DrainRefused
 from moorings_core.client.resources import NODES, PODS
+from moorings_core.clusters.lifecycle import scripts
+from moorings_core.clusters.lifecycle.errors import StepFailed
+from moorings_core.clusters.lifecycle.hosts import Host, Target
+from moorings_core.clusters.lifecycle.inventory import update_inventory
+from moorings_core.clusters.lifecycle.nodes import NodeInstaller, entry_of
 from moorings_core.config import load_text
-from moorings_core.operations.clusters import scripts
-from moorings_core.operations.clusters.errors import StepFailed
-from moorings_core.operations.clusters.hosts import Host, Target
-from moorings_core.operations.clusters.inventory import update_inventory
-from moorings_core.operations.clusters.nodes import NodeInstaller, entry_of
 from moorings_core.ports.objects import is_deleting, name_of
 from moorings_testing import node, pod
 from moorings_testing.api import in_memory_api

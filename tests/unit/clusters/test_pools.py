@@ -5,9 +5,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.component_helpers.node_removal import Placement
-from moorings_core.operations.clusters.errors import Refused
-from moorings_core.operations.clusters.pools import Unwanted, plan_pools
+from moorings_core.base.component_helpers.node_removal import Placement
+from moorings_core.clusters.lifecycle.errors import Refused
+from moorings_core.clusters.lifecycle.pools import Unwanted, plan_pools
 from moorings_core.ports.machines import PoolConfig
 from moorings_core.ports.provisioning import Machine, MachineState
 from moorings_testing import claim, node, volume

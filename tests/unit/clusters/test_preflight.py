@@ -4,17 +4,17 @@ from ipaddress import ip_network
 import pytest
 import yaml
 
+from moorings_core.clusters.lifecycle import containerd_config, host_facts
+from moorings_core.clusters.lifecycle.host_checks import packages_for
+from moorings_core.clusters.lifecycle.hosts import Target
+from moorings_core.clusters.lifecycle.inventory import Entry
+from moorings_core.clusters.lifecycle.membership import Membership
+from moorings_core.clusters.lifecycle.nodes import node_patch
+from moorings_core.clusters.lifecycle.packages import install_script
+from moorings_core.clusters.lifecycle.preflight import cluster_uid, preflight
 from moorings_core.config import load_text
-from moorings_core.cri import containerd_settings
-from moorings_core.operations.clusters import containerd_config, host_facts
-from moorings_core.operations.clusters.host_checks import packages_for
-from moorings_core.operations.clusters.hosts import Target
-from moorings_core.operations.clusters.inventory import Entry
-from moorings_core.operations.clusters.membership import Membership
-from moorings_core.operations.clusters.nodes import node_patch
-from moorings_core.operations.clusters.packages import install_script
-from moorings_core.operations.clusters.preflight import cluster_uid, preflight
-from moorings_core.store.active_store import ActiveStore
+from moorings_core.kubernetes.cri import containerd_settings
+from moorings_core.kubernetes.store.active_store import ActiveStore
 
 from .hosts import CLEAN, host, links
 

@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core.operations.clusters import restic_files
-from moorings_core.operations.clusters.cluster_text import ClusterFile
-from moorings_core.operations.clusters.errors import Refused
-from moorings_core.operations.clusters.restic_files import ResticFiles
-from moorings_core.operations.clusters.ssh import PREAMBLE
+from moorings_core.clusters.lifecycle import restic_files
+from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
+from moorings_core.clusters.lifecycle.errors import Refused
+from moorings_core.clusters.lifecycle.restic_files import ResticFiles
+from moorings_core.clusters.lifecycle.ssh import PREAMBLE
 
 from .hosts import host
 

@@ -2,13 +2,13 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core.clusters.lifecycle.cluster_text import store_on
+from moorings_core.clusters.lifecycle.errors import Refused
+from moorings_core.clusters.lifecycle.membership import Membership
+from moorings_core.clusters.lifecycle.server_guards import require_store
+from moorings_core.clusters.lifecycle.server_set import ServerSet
 from moorings_core.config import load_text
-from moorings_core.operations.clusters.cluster_text import store_on
-from moorings_core.operations.clusters.errors import Refused
-from moorings_core.operations.clusters.membership import Membership
-from moorings_core.operations.clusters.server_guards import require_store
-from moorings_core.operations.clusters.server_set import ServerSet
-from moorings_core.store.active_store import ActiveStore
+from moorings_core.kubernetes.store.active_store import ActiveStore
 
 from .hosts import host
 

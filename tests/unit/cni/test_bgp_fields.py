@@ -2,8 +2,8 @@
 
 import pytest
 
-from moorings_core.bird.sessions import parse_config
 from moorings_core.config.parameters import Use, problems
+from moorings_core.network.bird.sessions import parse_config
 
 PEER = {"address": "192.0.2.1", "asn": 64513}
 

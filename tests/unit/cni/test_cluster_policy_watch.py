@@ -9,7 +9,7 @@ import pytest
 from moorings_cni.network_policy.cluster_model import CLUSTER_POLICIES, VERSIONS
 from moorings_cni.network_policy.cluster_watch import ClusterPolicyWatch
 from moorings_cni.network_policy.nftables_enforcer import PolicyEnforcer
-from moorings_core import patience, problems
+from moorings_core.base import patience, problems
 from moorings_core.client.resources import NETWORK_POLICIES
 from moorings_core.ports.errors import Forbidden, NotFound, ServiceUnavailable
 from moorings_core.ports.objects import Key

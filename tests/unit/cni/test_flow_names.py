@@ -5,9 +5,9 @@ import json
 from moorings_cni.flows import peer_names
 from moorings_cni.flows.flow_log import Reader
 from moorings_cni.flows.recorder import MAX_ADDRESSES, ResolvedNames
+from moorings_core.base.dns_answers import DnsAnswer
 from moorings_core.client.flows.dns_observers import observers
 from moorings_core.client.flows.selection import Selection
-from moorings_core.dns_answers import DnsAnswer
 from moorings_core.ports.objects import Key
 
 QUIET, BUSY = Key("a", "quiet"), Key("b", "busy")

@@ -19,8 +19,8 @@ from moorings_cni.network_policy import ip_blocks, model, static_rules
 from moorings_cni.network_policy.incremental_compiler import Compiler, LocalPod
 from moorings_cni.network_policy.pod_index import LabelGroups
 from moorings_cni.network_policy.trace_verdict import Endpoint, evaluate
+from moorings_core.base.scheme.selectors import parse_labels
 from moorings_core.ports.objects import Key
-from moorings_core.scheme.selectors import parse_labels
 
 EVERYBODY = [Key(namespace, name) for namespace in NAMESPACES for name in NAMES]
 LABELS = {name: {"ns": name} for name in NAMESPACES}

@@ -15,9 +15,9 @@ from moorings_cni import nat_rules
 from moorings_cni.pod_cidr_blocks import BlockPool, parse
 from moorings_cni.transports import routed, vxlan
 from moorings_cni.uplink import Uplink
-from moorings_core.apis.validation import validate_create, validate_update
 from moorings_core.kernel.rtnetlink import Link
-from moorings_core.pod_network.peers import read, resolve_peers, spec_ranges
+from moorings_core.kubernetes.apis.validation import validate_create, validate_update
+from moorings_core.network.peers import read, resolve_peers, spec_ranges
 from moorings_core.ports.network import ACCEPTS, RANGES, VTEP_MAC
 
 CLUSTER = ("10.64.0.0/16", "fd00:64::/48")

@@ -7,8 +7,8 @@ import pytest
 from tests.unit.cni.test_peer_cache import node
 from tests.unit.scheduler.steps import steps
 
-from moorings_core.pod_network.peer_cache import PeerCache, _PeerTable
-from moorings_core.pod_network.peers import read, resolve_peers, seniority
+from moorings_core.network.peer_cache import PeerCache, _PeerTable
+from moorings_core.network.peers import read, resolve_peers, seniority
 
 OWN, CLUSTER = node("own", ["192.0.2.1"], ["10.64.0.0/24"]), ("10.0.0.0/8",)
 

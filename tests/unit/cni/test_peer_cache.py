@@ -10,9 +10,9 @@ from hypothesis import strategies as st
 from tests.support.examples import examples
 
 from moorings_cni.transports.vxlan import Vxlan
-from moorings_core.pod_network.announcements import Announcements, FirstLiveNode, TransportState, joined, next_step, view_of
-from moorings_core.pod_network.peer_cache import PeerCache
-from moorings_core.pod_network.peers import resolve_peers
+from moorings_core.network.announcements import Announcements, FirstLiveNode, TransportState, joined, next_step, view_of
+from moorings_core.network.peer_cache import PeerCache
+from moorings_core.network.peers import resolve_peers
 from moorings_core.ports.network import ACCEPTS, RANGES, SENDS, VTEP_MAC
 
 OWN, ADDRESSES, CLUSTER = "b", ("192.0.2.1",), ("10.64.0.0/16", "fd00:64::/48")

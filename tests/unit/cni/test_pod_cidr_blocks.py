@@ -12,7 +12,7 @@ from moorings_cni.ipam import Ipam
 from moorings_cni.journal import Journal
 from moorings_cni.pod_cidr_blocks import BlockPool, NodeBlocks, needs_block, parse
 from moorings_core.client.resources import CONFIG_MAPS, NODES
-from moorings_core.pod_network.peers import read
+from moorings_core.network.peers import read
 from moorings_core.ports.network import CLAIMS, RANGES, AttachmentKey, NetworkError, NotReady, PodRequest
 from moorings_testing import in_memory_api
 

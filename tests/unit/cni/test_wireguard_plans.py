@@ -11,7 +11,7 @@ from moorings_cni.cleartext_guard import Guard, guard_of, other_machines
 from moorings_cni.transports.wireguard import keys, peer_plan
 from moorings_cni.transports.wireguard.peers import TunnelPeer, tunnel_peers
 from moorings_core.kernel.wireguard.settings import Endpoint, PeerSettings, Settings, from_text, to_text
-from moorings_core.pod_network.announcements import NodeView, TransportState, next_step
+from moorings_core.network.announcements import NodeView, TransportState, next_step
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.network import ACCEPTS, WIREGUARD_KEY, WIREGUARD_PORT, NetworkError, Peer
 

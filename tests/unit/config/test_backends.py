@@ -26,7 +26,7 @@ def test_invalid_parameters_are_rejected_with_the_reason(port, name, parameters,
 
 def test_a_program_that_is_not_installed_is_named(monkeypatch, tmp_path):
     monkeypatch.setenv("PATH", str(tmp_path))
-    monkeypatch.setattr("moorings_core.programs.SEARCH", str(tmp_path))
+    monkeypatch.setattr("moorings_core.base.programs.SEARCH", str(tmp_path))
     with pytest.raises(MooringsError, match="apt-get install bird2"):
         backends.check("network", "routed", BGP)
     if not prebuilt().exists():

@@ -8,12 +8,12 @@ from pathlib import Path
 import pytest
 import yaml
 
+from moorings_core.base.pki.authority import Authority
+from moorings_core.base.text_files import UnreadableText, pem, read_text
 from moorings_core.client import kubeconfig
 from moorings_core.config import ConfigError, load_file, read
-from moorings_core.pki.authority import Authority
 from moorings_core.ports.errors import MooringsError
-from moorings_core.server.main import static_tokens
-from moorings_core.text_files import UnreadableText, pem, read_text
+from moorings_core.processes.server.main import static_tokens
 
 FILE = "# Größe\nnetwork:\n  backend: routed\n  podCIDRs:\n  - 10.70.0.0/16\nmetadata: {name: demo}\n"
 

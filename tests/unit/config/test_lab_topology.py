@@ -2,9 +2,9 @@
 
 import pytest
 
+from moorings_core.clusters.apply.change_plan import ApplyMethod, plan
 from moorings_core.config import ConfigError, load_text
 from moorings_core.config.lab_manifests import with_absolute_manifests
-from moorings_core.operations.apply.change_plan import ApplyMethod, plan
 from moorings_labs.lifecycle import preflight
 
 RACKS = "racks: {count: 2, nodes: 1}"

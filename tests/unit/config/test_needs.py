@@ -9,13 +9,13 @@ import pytest
 from tests.support.packages import EXTENDING, importable, install
 from tests.unit.clusters.hosts import CLEAN, host
 
+from moorings_core.clusters.bundles import building
+from moorings_core.clusters.lifecycle.host_checks import check_host
+from moorings_core.clusters.lifecycle.packages import missing_packages
 from moorings_core.config import ConfigError, backends, load_text
 from moorings_core.config.needs import PORTS, all_needs
 from moorings_core.config.typed_text import as_typed
 from moorings_core.config.validation import validate
-from moorings_core.operations.bundles import building
-from moorings_core.operations.clusters.host_checks import check_host
-from moorings_core.operations.clusters.packages import missing_packages
 from moorings_labs.host import doctor
 
 ROOT = Path(__file__).parents[3]
@@ -25,10 +25,11 @@ COMMON_WORDS = {"builtin", "cri", "etcd", "external", "image", "memory", "nftabl
 OTHER_MEANINGS = {
     "what a seed draws, which another installed package must not change": "labs/explore/catalog.py",
     "the kernel's kinds of interfaces": "labs/faults/selection.py labs/faults/impairments.py",
-    "a kind of volume or file system": "core/api/admission core/apis core/kubelet/volumes core/scheme core/volume_copy",
+    "a kind of volume or file system": """core/kubernetes/api/admission core/kubernetes/apis core/kubernetes/kubelet/volumes
+        core/base/scheme core/volumes/copier""",
     "a kind of link": "core/kernel",
-    "an extra, package or process": "core/extras.py core/operations/uninstall/processes.py labs/host/host_packages.py",
-    "what an earlier release did, or its interface has": "core/operations/status/upgrade_actions.py core/ports/cluster.py",
+    "an extra, package or process": "core/base/extras.py core/clusters/uninstall/processes.py labs/host/host_packages.py",
+    "what an earlier release did, or its interface has": "core/clusters/upgrades/upgrade_actions.py core/ports/cluster.py",
     "a platform that labs imitate": """labs/bundled/example_files.py labs/cli/demo.py labs/cli/like_options.py labs/cli/up.py labs/clouds
         labs/like labs/node/platform_environment.py labs/platform_record.py""",
     "what a lab provides in place of a site": "labs/ceph labs/networking/load_balancer_pool.py labs/node/seed.py",
@@ -64,7 +65,7 @@ def test_hosts_and_doctor_follow_the_needs_of_another_package(ferry, monkeypatch
     assert building.packages_of(config) == {"ferry"}
     (finding,) = check_host(config, host(2, missing_modules={"tun", "vxlan"}))
     assert "no module tun" in finding.text
-    monkeypatch.setattr("moorings_core.programs.SEARCH", "/nowhere")
+    monkeypatch.setattr("moorings_core.base.programs.SEARCH", "/nowhere")
     (check,) = (check for check in doctor.backend_checks() if check.name == "socat")
     assert "socat is not installed" in check.probe()
     assert (check.costs, check.packages()) == ("relays with network backend ferry", ["socat"])

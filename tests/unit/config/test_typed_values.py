@@ -3,8 +3,10 @@
 import click
 import pytest
 
-from moorings_core.api.bootstrap import storage_objects
+from moorings_core.base.values.sizes import parse_bytes
 from moorings_core.cli.swap_options import parameter_patch
+from moorings_core.clusters.install import server as installing
+from moorings_core.clusters.restarts.applied_settings import AppliedSettings
 from moorings_core.config import ConfigError, installation, load_file, load_text, read, with_backend, with_lab
 from moorings_core.config.json_schema import schema
 from moorings_core.config.parameter_types import shape_of
@@ -13,14 +15,12 @@ from moorings_core.config.passwords import extract_passwords
 from moorings_core.config.typed_text import as_typed
 from moorings_core.config.validation import validate
 from moorings_core.health import cluster_findings
-from moorings_core.operations.install import server as installing
+from moorings_core.kubernetes.api.bootstrap import storage_objects
 from moorings_core.ports.shapes import Anything
-from moorings_core.server.applied_settings import AppliedSettings
-from moorings_core.server.main import configuration
+from moorings_core.processes.server.main import configuration
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Choice, Section
 from moorings_core.swaps.phases import checked_target
-from moorings_core.values.sizes import parse_bytes
 
 PEER = "cloud:\n  backend: metal\n  parameters:\n    bgp:\n      peers:\n      - {address: 192.0.2.1, asn: 65000, %s }\n"
 TEXTS = ["012345", "1.10", "no", "On", "12:30", "1_000", "0x1F", "+1", "2026-01-02", "2026-31-12", ".nan", "="]

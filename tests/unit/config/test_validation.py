@@ -13,7 +13,7 @@ from moorings_core.config.json_schema import schema
 from moorings_core.config.parameters import Use, declaration, problems, uses
 from moorings_core.config.validation import Machine, validate
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.server.main import configuration
+from moorings_core.processes.server.main import configuration
 from moorings_csi.pool_filesystem import type_of
 
 LAB = "\nlab: {nodes: [{name: server, roles: [server]}, {count: 3}]}"

@@ -15,13 +15,13 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from unittest import mock
 
+from moorings_core.base.time_slice import TimeSlice
 from moorings_core.client.resources import DEPLOYMENTS, NAMESPACES, PODS
-from moorings_core.controllers.framework import Cache, Controller, ControllerLoop
-from moorings_core.controllers.framework.controller_loop import Batch
+from moorings_core.kubernetes.controllers.framework import Cache, Controller, ControllerLoop
+from moorings_core.kubernetes.controllers.framework.controller_loop import Batch
 from moorings_core.ports.client import Create, Delete, ObjectList, Patch, Update
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, Forbidden, Invalid, NotFound, ServiceUnavailable
 from moorings_core.ports.objects import Key, Object, Resource, key_of
-from moorings_core.time_slice import TimeSlice
 
 START = datetime(2030, 1, 1, tzinfo=UTC)
 

@@ -2,7 +2,7 @@
 
 from datetime import UTC, datetime, timedelta
 
-from moorings_core.controllers.framework import Cache, ControllerLoop
+from moorings_core.kubernetes.controllers.framework import Cache, ControllerLoop
 from moorings_core.ports.objects import key_of
 
 from .simulator import Silent

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from moorings_core.base.component_helpers.csi_names import attachment_name, unique_name
 from moorings_core.client.resources import (
     CSI_DRIVERS,
     CSI_NODES,
@@ -13,9 +14,8 @@ from moorings_core.client.resources import (
     PODS,
     VOLUME_ATTACHMENTS,
 )
-from moorings_core.component_helpers.csi_names import attachment_name, unique_name
-from moorings_core.controllers.pvc_pv_protection import ClaimProtection
-from moorings_core.controllers.volumes.attachdetach import OUT_OF_SERVICE, AttachDetachController
+from moorings_core.kubernetes.controllers.pvc_pv_protection import ClaimProtection
+from moorings_core.kubernetes.controllers.volumes.attachdetach import OUT_OF_SERVICE, AttachDetachController
 from moorings_core.ports.client import Patch
 from moorings_testing import pod
 from tests.support.pods import claim_volumes

@@ -10,10 +10,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core import patience
+from moorings_core.base import patience
+from moorings_core.base.scheme.kinds import built_in
 from moorings_core.client.resources import DEPLOYMENTS, EVENTS, HORIZONTAL_POD_AUTOSCALERS, PODS
-from moorings_core.controllers.podautoscaler import AutoscalerController
-from moorings_core.controllers.podautoscaler.replica_calculator import (
+from moorings_core.kubernetes.controllers.podautoscaler import AutoscalerController
+from moorings_core.kubernetes.controllers.podautoscaler.replica_calculator import (
     Average,
     NoMetric,
     Tolerances,
@@ -21,10 +22,9 @@ from moorings_core.controllers.podautoscaler.replica_calculator import (
     Value,
     replicas_for_pod_metric,
 )
-from moorings_core.controllers.podautoscaler.scaling_behavior import Bounds, ScalingHistory, TimestampedValue, apply_behavior
+from moorings_core.kubernetes.controllers.podautoscaler.scaling_behavior import Bounds, ScalingHistory, TimestampedValue, apply_behavior
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Resource
-from moorings_core.scheme.kinds import built_in
 from moorings_testing import builders, until
 
 from .fleets import FLEET, FLEETS

@@ -4,13 +4,13 @@ import random
 
 import pytest
 
-from moorings_core.controllers.budget_custom_owners import UnknownScale
-from moorings_core.controllers.budget_owners import _ScaleChanges
-from moorings_core.controllers.budget_pods import BudgetPods
-from moorings_core.controllers.disruption import DisruptionController
+from moorings_core.base.scheme.kinds import built_in
+from moorings_core.kubernetes.controllers.budget_custom_owners import UnknownScale
+from moorings_core.kubernetes.controllers.budget_owners import _ScaleChanges
+from moorings_core.kubernetes.controllers.budget_pods import BudgetPods
+from moorings_core.kubernetes.controllers.disruption import DisruptionController
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Key
-from moorings_core.scheme.kinds import built_in
 from moorings_testing import pod
 
 from .fleets import FLEET_RESOURCE, FLEETS

@@ -7,10 +7,10 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from moorings_core.base.pki.authority import Authority
+from moorings_core.base.pki.csr_signing import sign
 from moorings_core.client.resources import CERTIFICATE_SIGNING_REQUESTS
-from moorings_core.controllers.certificates import CLIENT, KUBELET_CLIENT, KUBELET_SERVING, CertificateCleaner, CertificateSigner
-from moorings_core.pki.authority import Authority
-from moorings_core.pki.csr_signing import sign
+from moorings_core.kubernetes.controllers.certificates import CLIENT, KUBELET_CLIENT, KUBELET_SERVING, CertificateCleaner, CertificateSigner
 
 NOW = datetime.now(UTC).replace(microsecond=0)
 AT = NOW.strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -9,8 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from moorings_core.client.resources import CRON_JOBS, JOBS
-from moorings_core.controllers.cron_schedule import Schedule
-from moorings_core.controllers.cronjob import SCHEDULED, CronJobController
+from moorings_core.kubernetes.controllers.cron_schedule import Schedule
+from moorings_core.kubernetes.controllers.cronjob import SCHEDULED, CronJobController
 
 from .simulator import START, Api, World, stamp
 

@@ -8,8 +8,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from moorings_core.client.resources import DAEMON_SETS, NODES, PODS
-from moorings_core.controllers.daemonset import FAILURES, DaemonSetController
-from moorings_core.controllers.daemonset_pods import node_of
+from moorings_core.kubernetes.controllers.daemonset import FAILURES, DaemonSetController
+from moorings_core.kubernetes.controllers.daemonset_pods import node_of
 
 from .simulator import Api, Kubelet, World, finish, phase
 

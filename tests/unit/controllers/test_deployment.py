@@ -9,10 +9,10 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from moorings_core.client.resources import DEPLOYMENTS, PODS, REPLICA_SETS
-from moorings_core.controllers import deployment_revisions, deployment_rolling
-from moorings_core.controllers.deployment import DeploymentController
-from moorings_core.controllers.deployment_rolling import ReplicaSets, SizedReplicaSet
-from moorings_core.controllers.replicaset import ReplicaSetController
+from moorings_core.kubernetes.controllers import deployment_revisions, deployment_rolling
+from moorings_core.kubernetes.controllers.deployment import DeploymentController
+from moorings_core.kubernetes.controllers.deployment_rolling import ReplicaSets, SizedReplicaSet
+from moorings_core.kubernetes.controllers.replicaset import ReplicaSetController
 from moorings_core.ports.errors import Forbidden
 
 from .simulator import Api, Kubelet, World, phase

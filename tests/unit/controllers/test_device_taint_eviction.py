@@ -3,7 +3,7 @@
 import pytest
 
 from moorings_core.client.resources import DEVICE_TAINT_RULES, PODS, RESOURCE_SLICES
-from moorings_core.controllers.devices import DeviceTaintEvictionController
+from moorings_core.kubernetes.controllers.devices import DeviceTaintEvictionController
 from tests.support.device_claims import DRIVER, allocated_claim, claiming_pod, device_object, resource_slice
 
 from .stepped import Stepped

@@ -7,13 +7,13 @@ import copy
 
 import pytest
 
+from moorings_core.base.scheme.kinds import built_in
 from moorings_core.client.resources import POD_DISRUPTION_BUDGETS, PODS
-from moorings_core.controllers.budget_custom_owners import lacks_replicas
-from moorings_core.controllers.disruption import DisruptionController
+from moorings_core.kubernetes.controllers.budget_custom_owners import lacks_replicas
+from moorings_core.kubernetes.controllers.disruption import DisruptionController
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import ApiError, TooManyRequests
 from moorings_core.ports.objects import Key
-from moorings_core.scheme.kinds import built_in
 from moorings_testing import deployment, owner_reference, pod, until
 
 from .fleets import FLEET, FLEET_RESOURCE, FLEETS

@@ -7,8 +7,8 @@ import random
 import pytest
 
 from moorings_core.client.resources import ENDPOINT_SLICES, ENDPOINTS, NODES, PODS, SERVICES
-from moorings_core.controllers.endpoints import EndpointsController
-from moorings_core.controllers.endpointslice import TRIGGERED, EndpointSliceController
+from moorings_core.kubernetes.controllers.endpoints import EndpointsController
+from moorings_core.kubernetes.controllers.endpointslice import TRIGGERED, EndpointSliceController
 from moorings_testing import pod
 
 from .simulator import Api, World

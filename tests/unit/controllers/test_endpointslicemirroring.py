@@ -3,7 +3,7 @@
 import pytest
 
 from moorings_core.client.resources import ENDPOINT_SLICES, ENDPOINTS, SERVICES
-from moorings_core.controllers.endpointslicemirroring import MAX_ADDRESSES, SKIP, EndpointSliceMirroringController, wanted_of
+from moorings_core.kubernetes.controllers.endpointslicemirroring import MAX_ADDRESSES, SKIP, EndpointSliceMirroringController, wanted_of
 
 from .simulator import Api, World
 

@@ -6,7 +6,7 @@ import time
 import pytest
 
 from moorings_core.client.resources import EVENTS
-from moorings_core.controllers import event_ttl
+from moorings_core.kubernetes.controllers import event_ttl
 from moorings_testing import until
 
 

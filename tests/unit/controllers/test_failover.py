@@ -4,11 +4,11 @@ from datetime import timedelta
 
 import pytest
 
+from moorings_core.base.component_helpers.fencing import FENCES, UNREACHABLE
 from moorings_core.client.resources import CSI_DRIVERS, LEASES, NODES, PERSISTENT_VOLUMES, PODS, VOLUME_ATTACHMENTS
-from moorings_core.component_helpers.fencing import FENCES, UNREACHABLE
-from moorings_core.controllers.nodelifecycle import LEASE_NAMESPACE
-from moorings_core.controllers.volumes.attachdetach import AttachDetachController
-from moorings_core.controllers.volumes.failover import FailoverController
+from moorings_core.kubernetes.controllers.nodelifecycle import LEASE_NAMESPACE
+from moorings_core.kubernetes.controllers.volumes.attachdetach import AttachDetachController
+from moorings_core.kubernetes.controllers.volumes.failover import FailoverController
 from moorings_core.ports.client import Patch
 from moorings_core.ports.cluster import Timing
 from moorings_core.ports.simulation import SIMULATED

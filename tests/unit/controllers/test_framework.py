@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.client.resources import (
     CONFIG_MAPS,
     DEPLOYMENTS,
@@ -24,10 +24,10 @@ from moorings_core.client.resources import (
     SERVICE_ACCOUNTS,
     SERVICES,
 )
-from moorings_core.controllers.controller_ref import own_key
-from moorings_core.controllers.framework import Cache, Intent, LiveRead, PendingEvent, Result, Watch, WorkQueue
-from moorings_core.controllers.framework.workqueue import BURST, PACE
-from moorings_core.controllers.manager import Manager
+from moorings_core.kubernetes.controllers.controller_ref import own_key
+from moorings_core.kubernetes.controllers.framework import Cache, Intent, LiveRead, PendingEvent, Result, Watch, WorkQueue
+from moorings_core.kubernetes.controllers.framework.workqueue import BURST, PACE
+from moorings_core.kubernetes.controllers.manager import Manager
 from moorings_core.ports.client import Create, Patch, WatchEvent
 from moorings_core.ports.cluster import FAST, ClusterConfig
 from moorings_core.ports.errors import Expired, NotFound

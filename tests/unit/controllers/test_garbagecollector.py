@@ -6,13 +6,13 @@ import random
 
 import pytest
 
+from moorings_core.base.scheme.kinds import built_in
 from moorings_core.client.resources import CONFIG_MAPS, DEPLOYMENTS, EVENTS, NAMESPACES, NODES, PODS, REPLICA_SETS, SECRETS
-from moorings_core.controllers.garbagecollector import GarbageCollector
-from moorings_core.controllers.manager import deletable
-from moorings_core.controllers.namespace import NamespaceController
+from moorings_core.kubernetes.controllers.garbagecollector import GarbageCollector
+from moorings_core.kubernetes.controllers.manager import deletable
+from moorings_core.kubernetes.controllers.namespace import NamespaceController
 from moorings_core.ports.client import Delete
 from moorings_core.ports.errors import Conflict
-from moorings_core.scheme.kinds import built_in
 
 from .simulator import Api, Kubelet, World
 

@@ -10,9 +10,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from moorings_core.client.resources import JOBS, PODS
-from moorings_core.controllers.job import JobController
-from moorings_core.controllers.job_pod_counts import INDEX
-from moorings_core.controllers.job_tracking import TRACKING, format_indexes, parse_indexes
+from moorings_core.kubernetes.controllers.job import JobController
+from moorings_core.kubernetes.controllers.job_pod_counts import INDEX
+from moorings_core.kubernetes.controllers.job_tracking import TRACKING, format_indexes, parse_indexes
 
 from .simulator import Api, Kubelet, World, phase
 

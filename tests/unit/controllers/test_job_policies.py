@@ -9,9 +9,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from moorings_core.client.resources import JOBS, PODS
-from moorings_core.controllers.job_pod_counts import INDEX
-from moorings_core.controllers.job_policies import FAILURES
-from moorings_core.controllers.job_tracking import parse_indexes
+from moorings_core.kubernetes.controllers.job_pod_counts import INDEX
+from moorings_core.kubernetes.controllers.job_policies import FAILURES
+from moorings_core.kubernetes.controllers.job_tracking import parse_indexes
 
 from .simulator import phase
 from .test_job import end_all, job, status, true_conditions, world

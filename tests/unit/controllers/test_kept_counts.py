@@ -8,16 +8,16 @@ from datetime import timedelta
 
 import pytest
 
+from moorings_core.base.scheme.label_index import ByLabel, BySelector
+from moorings_core.base.scheme.selectors import from_label_selector
 from moorings_core.client.resources import PODS, REPLICA_SETS
-from moorings_core.controllers import pods
-from moorings_core.controllers.controller_ref import by_controller, selector_of
-from moorings_core.controllers.framework import Cache, View
-from moorings_core.controllers.framework.offload import Locks
-from moorings_core.controllers.node_heartbeats import Heartbeats
-from moorings_core.controllers.replica_counts import DeletionOrder, ReplicaCounts
+from moorings_core.kubernetes.controllers import pods
+from moorings_core.kubernetes.controllers.controller_ref import by_controller, selector_of
+from moorings_core.kubernetes.controllers.framework import Cache, View
+from moorings_core.kubernetes.controllers.framework.offload import Locks
+from moorings_core.kubernetes.controllers.node_heartbeats import Heartbeats
+from moorings_core.kubernetes.controllers.replica_counts import DeletionOrder, ReplicaCounts
 from moorings_core.ports.objects import is_deleting, key_of
-from moorings_core.scheme.label_index import ByLabel, BySelector
-from moorings_core.scheme.selectors import from_label_selector
 
 from .simulator import START, stamp
 

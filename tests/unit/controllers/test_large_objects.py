@@ -10,14 +10,14 @@ import weakref
 
 import pytest
 
+from moorings_core.base.limits import LARGE_CACHED_BYTES
+from moorings_core.base.time_slice import TimeSlice
 from moorings_core.client.large_objects import free_gradually, run_in_worker_thread
 from moorings_core.client.resources import CONFIG_MAPS
-from moorings_core.controllers.framework import Cache, ControllerLoop, Result, View, Watch
-from moorings_core.controllers.framework.offload import MAX_OBJECTS_ON_LOOP, Locks, ReadsLargeObject
-from moorings_core.controllers.framework.summaries import MIN_BACKLOG
-from moorings_core.limits import LARGE_CACHED_BYTES
+from moorings_core.kubernetes.controllers.framework import Cache, ControllerLoop, Result, View, Watch
+from moorings_core.kubernetes.controllers.framework.offload import MAX_OBJECTS_ON_LOOP, Locks, ReadsLargeObject
+from moorings_core.kubernetes.controllers.framework.summaries import MIN_BACKLOG
 from moorings_core.ports.objects import key_of
-from moorings_core.time_slice import TimeSlice
 from moorings_testing import until
 
 
@@ -52,7 +52,7 @@ async def test_reconciles_of_large_objects_run_in_a_worker_thread():
 
 
 async def test_a_start_lets_other_tasks_run_and_misses_none_of_their_changes(monkeypatch):
-    monkeypatch.setattr("moorings_core.controllers.framework.controller_loop.TimeSlice", lambda: TimeSlice(-1))
+    monkeypatch.setattr("moorings_core.kubernetes.controllers.framework.controller_loop.TimeSlice", lambda: TimeSlice(-1))
     cache, reader, mapped = Cache(CONFIG_MAPS, lambda: 0.0), Reader(), []
     reader.watches = lambda: [Watch(CONFIG_MAPS, lambda view, old, new: mapped.append((old, new)) or ())]
     a, b, c, later, d = ({"metadata": {"name": name, "uid": name, "resourceVersion": str(n)}} for n, name in enumerate("abccd"))
@@ -159,7 +159,7 @@ def test_a_backlog_without_readers_is_bounded():
 
 @pytest.mark.slow
 async def test_a_summary_equals_a_full_count_after_both_threads_have_raced_for_it(monkeypatch):
-    monkeypatch.setattr("moorings_core.controllers.framework.summaries.MIN_BACKLOG", 10**9)
+    monkeypatch.setattr("moorings_core.kubernetes.controllers.framework.summaries.MIN_BACKLOG", 10**9)
     maps, rng, interval = Maps(50), random.Random(0), sys.getswitchinterval()
     first = maps.read()
 

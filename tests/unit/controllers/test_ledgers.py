@@ -15,25 +15,25 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
+from moorings_core.base.scheme.kinds import built_in
 from moorings_core.client import resources as r
-from moorings_core.controllers import pods, timestamps, topology_hints
-from moorings_core.controllers.budget_owners import OWNERS, SCALED
-from moorings_core.controllers.controller_ref import controller_of, dependents_key, reference_to, selector_of
-from moorings_core.controllers.daemonset import DaemonSetController
-from moorings_core.controllers.disruption import DisruptionController
-from moorings_core.controllers.endpoints import EndpointsController
-from moorings_core.controllers.endpointslice import EndpointSliceController
-from moorings_core.controllers.framework import Result, ledgers, offload
-from moorings_core.controllers.intervals import Intervals
-from moorings_core.controllers.job import JobController
-from moorings_core.controllers.job_pod_counts import RULES, JobPodCounts, finish_time, index_of, is_tracked
-from moorings_core.controllers.job_policies import before
-from moorings_core.controllers.job_tracking import JobPods
-from moorings_core.controllers.nodeipam import NodeIpamController
-from moorings_core.controllers.statefulset import StatefulSetController
+from moorings_core.kubernetes.controllers import pods, timestamps, topology_hints
+from moorings_core.kubernetes.controllers.budget_owners import OWNERS, SCALED
+from moorings_core.kubernetes.controllers.controller_ref import controller_of, dependents_key, reference_to, selector_of
+from moorings_core.kubernetes.controllers.daemonset import DaemonSetController
+from moorings_core.kubernetes.controllers.disruption import DisruptionController
+from moorings_core.kubernetes.controllers.endpoints import EndpointsController
+from moorings_core.kubernetes.controllers.endpointslice import EndpointSliceController
+from moorings_core.kubernetes.controllers.framework import Result, ledgers, offload
+from moorings_core.kubernetes.controllers.intervals import Intervals
+from moorings_core.kubernetes.controllers.job import JobController
+from moorings_core.kubernetes.controllers.job_pod_counts import RULES, JobPodCounts, finish_time, index_of, is_tracked
+from moorings_core.kubernetes.controllers.job_policies import before
+from moorings_core.kubernetes.controllers.job_tracking import JobPods
+from moorings_core.kubernetes.controllers.nodeipam import NodeIpamController
+from moorings_core.kubernetes.controllers.statefulset import StatefulSetController
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.objects import is_deleting
-from moorings_core.scheme.kinds import built_in
 from tests.support.examples import examples
 
 from .simulator import Api, Kubelet, World, at_once, merge, unavailable
@@ -153,9 +153,9 @@ def small_bounds():
     """Logs overflow, and a Service has several slices and more pods than its Endpoints take."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(ledgers, "MIN_LOG", 1)
-        patch.setattr("moorings_core.controllers.endpointslice_plan.MAX_ENDPOINTS", 3)
-        patch.setattr("moorings_core.controllers.endpointslice_plan.SORTED_AT_ONCE", 2)
-        patch.setattr("moorings_core.controllers.endpoints.MAX_ADDRESSES", 5)
+        patch.setattr("moorings_core.kubernetes.controllers.endpointslice_plan.MAX_ENDPOINTS", 3)
+        patch.setattr("moorings_core.kubernetes.controllers.endpointslice_plan.SORTED_AT_ONCE", 2)
+        patch.setattr("moorings_core.kubernetes.controllers.endpoints.MAX_ADDRESSES", 5)
         yield
 
 

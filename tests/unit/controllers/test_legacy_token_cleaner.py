@@ -5,9 +5,9 @@ from datetime import UTC, datetime
 import pytest
 
 from moorings_core.client.resources import CONFIG_MAPS, PODS, SECRETS, SERVICE_ACCOUNTS
-from moorings_core.controllers.framework import Cache, View
-from moorings_core.controllers.legacy_token_cleaner import EVERY, INVALID_SINCE, LAST_USED, SWEEP, TRACKING, LegacyTokenCleaner
-from moorings_core.controllers.token_secrets import NAME, TYPE, UID
+from moorings_core.kubernetes.controllers.framework import Cache, View
+from moorings_core.kubernetes.controllers.legacy_token_cleaner import EVERY, INVALID_SINCE, LAST_USED, SWEEP, TRACKING, LegacyTokenCleaner
+from moorings_core.kubernetes.controllers.token_secrets import NAME, TYPE, UID
 from moorings_core.ports.client import Delete, Patch
 from moorings_testing import pod
 

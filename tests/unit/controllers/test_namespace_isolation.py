@@ -3,9 +3,9 @@
 import pytest
 
 from moorings_core.client.resources import CONFIG_MAPS, PODS, REPLICA_SETS
-from moorings_core.controllers.garbagecollector import GarbageCollector
-from moorings_core.controllers.replicaset import ReplicaSetController
-from moorings_core.scheduler.volumes.volume_binding import SOURCE_TOPOLOGY, source_topology
+from moorings_core.kubernetes.controllers.garbagecollector import GarbageCollector
+from moorings_core.kubernetes.controllers.replicaset import ReplicaSetController
+from moorings_core.kubernetes.scheduler.volumes.volume_binding import SOURCE_TOPOLOGY, source_topology
 from moorings_testing.builders import claim, config_map, deployment, owner_reference, pod
 
 from .simulator import Api, World

@@ -9,14 +9,14 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from moorings_core.api.access import bootstrap_policy
+from moorings_core.base.pki import join_request, join_token
+from moorings_core.base.pki.authority import Authority, key_pem
+from moorings_core.base.pki.csr_signing import sign
+from moorings_core.base.pki.join_token import JoinToken
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SECRETS
 from moorings_core.client.signing_requests import certificate_for
-from moorings_core.controllers.node_join import NodeJoin
-from moorings_core.pki import join_request, join_token
-from moorings_core.pki.authority import Authority, key_pem
-from moorings_core.pki.csr_signing import sign
-from moorings_core.pki.join_token import JoinToken
+from moorings_core.kubernetes.api.access import bootstrap_policy
+from moorings_core.kubernetes.controllers.node_join import NodeJoin
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_testing import until
 

@@ -7,6 +7,7 @@ from datetime import timedelta
 
 import pytest
 
+from moorings_core.base.component_helpers.tolerations import Tolerations
 from moorings_core.client.resources import (
     CONFIG_MAPS,
     LEASES,
@@ -17,13 +18,12 @@ from moorings_core.client.resources import (
     PODS,
     SERVICE_ACCOUNTS,
 )
-from moorings_core.component_helpers.tolerations import Tolerations
-from moorings_core.controllers.nodeipam import NodeIpamController
-from moorings_core.controllers.nodelifecycle import NodeLifecycleController
-from moorings_core.controllers.podgc import PodGarbageCollector
-from moorings_core.controllers.pvc_pv_protection import ClaimProtection, VolumeProtection
-from moorings_core.controllers.serviceaccount import RootCaPublisher, ServiceAccountController
-from moorings_core.controllers.tainteviction import TaintEvictionController
+from moorings_core.kubernetes.controllers.nodeipam import NodeIpamController
+from moorings_core.kubernetes.controllers.nodelifecycle import NodeLifecycleController
+from moorings_core.kubernetes.controllers.podgc import PodGarbageCollector
+from moorings_core.kubernetes.controllers.pvc_pv_protection import ClaimProtection, VolumeProtection
+from moorings_core.kubernetes.controllers.serviceaccount import RootCaPublisher, ServiceAccountController
+from moorings_core.kubernetes.controllers.tainteviction import TaintEvictionController
 from moorings_core.ports.client import ObjectList
 from moorings_core.ports.cluster import FAST, NetworkConfig, Timing
 from moorings_testing import pod

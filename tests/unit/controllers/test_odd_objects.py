@@ -6,9 +6,9 @@ import asyncio
 
 import pytest
 
-from moorings_core.controllers.framework import ControllerLoop
-from moorings_core.controllers.manager import Manager
-from moorings_core.controllers.volumes import volume_controllers
+from moorings_core.kubernetes.controllers.framework import ControllerLoop
+from moorings_core.kubernetes.controllers.manager import Manager
+from moorings_core.kubernetes.controllers.volumes import volume_controllers
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError
 from moorings_core.volumes.controllers.registry import move_and_backup_controllers

@@ -9,10 +9,10 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
+from moorings_core.base.component_helpers import quota_evaluators
+from moorings_core.base.component_helpers.resource_lists import add_resources, format_resources, parse_resources
 from moorings_core.client.resources import PODS, RESOURCE_QUOTAS
-from moorings_core.component_helpers import quota_evaluators
-from moorings_core.component_helpers.resource_lists import add_resources, format_resources, parse_resources
-from moorings_core.controllers.resourcequota import OVERDUE, RESYNC, QuotaController
+from moorings_core.kubernetes.controllers.resourcequota import OVERDUE, RESYNC, QuotaController
 from tests.support.examples import examples
 
 from .simulator import Api, World, merge, unavailable

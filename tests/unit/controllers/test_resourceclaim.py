@@ -3,7 +3,7 @@
 import pytest
 
 from moorings_core.client.resources import PODS, RESOURCE_CLAIMS
-from moorings_core.controllers.devices import DeviceTaintEvictionController, ResourceClaimController
+from moorings_core.kubernetes.controllers.devices import DeviceTaintEvictionController, ResourceClaimController
 from moorings_testing import pod
 from tests.support.device_claims import FINALIZER, allocated_claim, allocation, claim_spec, claiming_pod, consumer, device_object
 

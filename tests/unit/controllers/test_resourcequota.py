@@ -7,7 +7,7 @@ import asyncio
 import pytest
 
 from moorings_core.client.resources import CONFIG_MAPS, PERSISTENT_VOLUME_CLAIMS, PODS, RESOURCE_QUOTAS
-from moorings_core.controllers.resourcequota import QuotaController
+from moorings_core.kubernetes.controllers.resourcequota import QuotaController
 from moorings_core.ports.client import Create, Delete
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Key

@@ -4,12 +4,12 @@ import base64
 
 import pytest
 
-from moorings_core.api.access.service_account_tokens import AUTO_GENERATED_WARNING, ServiceAccountTokens, TokenRejected
-from moorings_core.api.legacy_token_tracking import TokenLastUsed
-from moorings_core.api.requests.context import Context
+from moorings_core.base.pki.jwt_keys import TokenSigner
 from moorings_core.client.resources import SECRETS, SERVICE_ACCOUNTS
-from moorings_core.controllers.token_secrets import NAME, TYPE, UID, TokensController
-from moorings_core.pki.jwt_keys import TokenSigner
+from moorings_core.kubernetes.api.access.service_account_tokens import AUTO_GENERATED_WARNING, ServiceAccountTokens, TokenRejected
+from moorings_core.kubernetes.api.legacy_token_tracking import TokenLastUsed
+from moorings_core.kubernetes.api.requests.context import Context
+from moorings_core.kubernetes.controllers.token_secrets import NAME, TYPE, UID, TokensController
 from moorings_core.ports.errors import Conflict
 from moorings_core.ports.objects import Key
 from moorings_testing import until

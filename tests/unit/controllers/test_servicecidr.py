@@ -7,7 +7,14 @@ from datetime import timedelta
 import pytest
 
 from moorings_core.client.resources import IP_ADDRESSES, SERVICE_CIDRS, SERVICES
-from moorings_core.controllers.servicecidr import FINALIZER, GRACE, MANAGED_BY, MANAGER, IpAddressController, ServiceCidrController
+from moorings_core.kubernetes.controllers.servicecidr import (
+    FINALIZER,
+    GRACE,
+    MANAGED_BY,
+    MANAGER,
+    IpAddressController,
+    ServiceCidrController,
+)
 
 from .simulator import Api, World
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from moorings_core.base.component_helpers.csi_names import CAPACITY_DRIVER, CAPACITY_MANAGER
 from moorings_core.client.resources import CSI_NODES, CSI_STORAGE_CAPACITIES, NODES
-from moorings_core.component_helpers.csi_names import CAPACITY_DRIVER, CAPACITY_MANAGER
-from moorings_core.controllers.volumes.stale_storage_capacities import StaleCapacityController
+from moorings_core.kubernetes.controllers.volumes.stale_storage_capacities import StaleCapacityController
 
 from .simulator import Api, World, merge
 

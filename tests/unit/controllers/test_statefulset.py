@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from moorings_core.client.resources import CONTROLLER_REVISIONS, PERSISTENT_VOLUME_CLAIMS, PODS, STATEFUL_SETS
-from moorings_core.controllers.statefulset import StatefulSetController
+from moorings_core.kubernetes.controllers.statefulset import StatefulSetController
 
 from .simulator import Api, Kubelet, World, finish, phase
 
@@ -176,7 +176,7 @@ async def test_ordinal_order_holds_under_random_events(seed):
 
 
 async def test_a_parallel_set_beyond_one_burst_is_created_and_deleted_whole(monkeypatch):
-    monkeypatch.setattr("moorings_core.controllers.statefulset.BURST", 2)
+    monkeypatch.setattr("moorings_core.kubernetes.controllers.statefulset.BURST", 2)
     api, kubelet, sim = world()
     api.create(STATEFUL_SETS, stateful(7, podManagementPolicy="Parallel"))
     await sim.settle()

@@ -7,9 +7,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, PODS, SERVICES
-from moorings_core.controllers import topology_hints
-from moorings_core.controllers.endpointslice import EndpointSliceController
-from moorings_core.controllers.topology_hints import HintsNotPossible, Piece, allocations, distribute, shares
+from moorings_core.kubernetes.controllers import topology_hints
+from moorings_core.kubernetes.controllers.endpointslice import EndpointSliceController
+from moorings_core.kubernetes.controllers.topology_hints import HintsNotPossible, Piece, allocations, distribute, shares
 from moorings_testing import pod
 from tests.support.examples import examples
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import asyncio
 
+from moorings_core.base.scheme.kinds import built_in
 from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS, VALIDATING_ADMISSION_POLICIES
-from moorings_core.controllers.validatingadmissionpolicystatus import PolicyStatus, check
+from moorings_core.kubernetes.controllers.validatingadmissionpolicystatus import PolicyStatus, check
 from moorings_core.ports.objects import Key
-from moorings_core.scheme.kinds import built_in
 from moorings_testing import until
 
 RULE = {"operations": ["CREATE"], "apiGroups": ["apps"], "apiVersions": ["v1"], "resources": ["deployments"]}

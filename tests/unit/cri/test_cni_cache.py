@@ -1,6 +1,6 @@
 """Only the damaged CNI results of one sandbox are deleted."""
 
-from moorings_core.cri import cni_cache
+from moorings_core.kubernetes.cri import cni_cache
 
 
 def test_whole_results_and_those_of_other_sandboxes_stay(tmp_path, monkeypatch):

@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from moorings_core.cri import exec_stdin
+from moorings_core.kubernetes.cri import exec_stdin
 
 SHELLS = [shell for shell in ("sh", "bash", "dash") if shutil.which(shell)]
 

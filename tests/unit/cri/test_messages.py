@@ -2,9 +2,9 @@
 
 import pytest
 
-from moorings_core.cri.messages import container_config, sandbox_config
+from moorings_core.base.protos import cri_pb2 as cri
+from moorings_core.kubernetes.cri.messages import container_config, sandbox_config
 from moorings_core.ports.runtime import ContainerSpec, HostPort, MountSpec, Namespaces, Resources, SandboxSpec, Security
-from moorings_core.protos import cri_pb2 as cri
 
 
 def sandbox(**fields):

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core.cri import orphaned_namespaces
+from moorings_core.kubernetes.cri import orphaned_namespaces
 
 FILES = [Path("/state/netns/cni-a"), Path("/state/netns/cni-b")]
 

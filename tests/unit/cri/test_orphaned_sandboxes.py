@@ -9,8 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.cri import orphaned_sandboxes
-from moorings_core.cri.orphaned_sandboxes import Shim, lost
+from moorings_core.kubernetes.cri import orphaned_sandboxes
+from moorings_core.kubernetes.cri.orphaned_sandboxes import Shim, lost
 
 ids = st.sets(st.sampled_from("abcd"))
 

@@ -4,7 +4,7 @@ import asyncio
 
 import grpc
 
-from moorings_core.cri import remote_runtime
+from moorings_core.kubernetes.cri import remote_runtime
 from moorings_core.ports.runtime import RuntimeContext
 from moorings_testing import until
 

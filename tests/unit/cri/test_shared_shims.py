@@ -2,7 +2,7 @@
 
 from unittest.mock import AsyncMock
 
-from moorings_core.cri.remote_runtime import CriRuntime, cri
+from moorings_core.kubernetes.cri.remote_runtime import CriRuntime, cri
 from moorings_core.ports.runtime import SHIM_GROUP
 
 

@@ -4,8 +4,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.api.cache.collection import Collection, Stored
-from moorings_core.api.flowcontrol.borrowing import (
+from moorings_core.kubernetes.api.cache.collection import Collection, Stored
+from moorings_core.kubernetes.api.flowcontrol.borrowing import (
     SMOOTHING,
     Bounds,
     Demand,
@@ -16,8 +16,8 @@ from moorings_core.api.flowcontrol.borrowing import (
     limits,
     share,
 )
-from moorings_core.api.flowcontrol.work_estimates import max_seats, seats
-from moorings_core.api.requests.request_info import RequestInfo
+from moorings_core.kubernetes.api.flowcontrol.work_estimates import max_seats, seats
+from moorings_core.kubernetes.api.requests.request_info import RequestInfo
 from moorings_core.ports.objects import Key
 
 QUIET = DemandSummary()

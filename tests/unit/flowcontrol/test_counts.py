@@ -2,11 +2,11 @@
 
 from prometheus_client import CollectorRegistry, generate_latest
 
-from moorings_core.api.bootstrap import create_missing
-from moorings_core.api.flowcontrol.bootstrap_config import objects
-from moorings_core.api.flowcontrol.priority_and_fairness import FlowControl
-from moorings_core.api.requests.context import User
-from moorings_core.api.requests.request_info import RequestInfo
+from moorings_core.kubernetes.api.bootstrap import create_missing
+from moorings_core.kubernetes.api.flowcontrol.bootstrap_config import objects
+from moorings_core.kubernetes.api.flowcontrol.priority_and_fairness import FlowControl
+from moorings_core.kubernetes.api.requests.context import User
+from moorings_core.kubernetes.api.requests.request_info import RequestInfo
 
 POD = RequestInfo("", "v1", "pods", "default", "x")
 KNOWN = ("system:authenticated",)

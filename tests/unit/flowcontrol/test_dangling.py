@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_core.api.flowcontrol.dangling import condition_of
+from moorings_core.kubernetes.api.flowcontrol.dangling import condition_of
 
 TEXT = 'This FlowSchema references the PriorityLevelConfiguration object named "low" '
 FOUND = {"type": "Dangling", "status": "False", "reason": "Found", "message": f"{TEXT}and it exists"}

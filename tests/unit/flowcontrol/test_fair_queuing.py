@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.api.flowcontrol.fair_queuing import Limits, PriorityLevel, QueueFull, deal
+from moorings_core.kubernetes.api.flowcontrol.fair_queuing import Limits, PriorityLevel, QueueFull, deal
 
 
 @given(st.integers(0, 2**64), st.integers(1, 200), st.integers(1, 20))

@@ -2,13 +2,13 @@
 
 import pytest
 
-from moorings_core.api.flowcontrol.bootstrap_config import objects
-from moorings_core.api.flowcontrol.borrowing import Bounds
-from moorings_core.api.flowcontrol.fair_queuing import Limits
-from moorings_core.api.flowcontrol.flow_schema_matching import RequestDigest, flow_of, matches, order
-from moorings_core.api.flowcontrol.priority_and_fairness import bounds_of, limits_of
-from moorings_core.api.requests.context import User
-from moorings_core.api.requests.request_info import RequestInfo
+from moorings_core.kubernetes.api.flowcontrol.bootstrap_config import objects
+from moorings_core.kubernetes.api.flowcontrol.borrowing import Bounds
+from moorings_core.kubernetes.api.flowcontrol.fair_queuing import Limits
+from moorings_core.kubernetes.api.flowcontrol.flow_schema_matching import RequestDigest, flow_of, matches, order
+from moorings_core.kubernetes.api.flowcontrol.priority_and_fairness import bounds_of, limits_of
+from moorings_core.kubernetes.api.requests.context import User
+from moorings_core.kubernetes.api.requests.request_info import RequestInfo
 
 SCHEMAS = sorted((o for _, o in objects() if o["kind"] == "FlowSchema"), key=order)
 LEVELS = {o["metadata"]["name"]: o for _, o in objects() if o["kind"] == "PriorityLevelConfiguration"}

@@ -5,11 +5,11 @@ import asyncio
 import pytest
 from prometheus_client import CollectorRegistry
 
-from moorings_core.api.bootstrap import create_missing
-from moorings_core.api.flowcontrol.bootstrap_config import objects
-from moorings_core.api.flowcontrol.priority_and_fairness import FlowControl
-from moorings_core.api.requests.context import User
-from moorings_core.api.requests.request_info import RequestInfo
+from moorings_core.kubernetes.api.bootstrap import create_missing
+from moorings_core.kubernetes.api.flowcontrol.bootstrap_config import objects
+from moorings_core.kubernetes.api.flowcontrol.priority_and_fairness import FlowControl
+from moorings_core.kubernetes.api.requests.context import User
+from moorings_core.kubernetes.api.requests.request_info import RequestInfo
 
 PODS = RequestInfo("", "v1", "pods", "default", "")
 

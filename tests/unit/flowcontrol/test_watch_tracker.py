@@ -7,18 +7,18 @@ import aiohttp
 import pytest
 from prometheus_client import CollectorRegistry
 
-from moorings_core import patience
-from moorings_core.api.bootstrap import create_missing
-from moorings_core.api.flowcontrol.bootstrap_config import objects
-from moorings_core.api.flowcontrol.priority_and_fairness import FlowControl
-from moorings_core.api.flowcontrol.watch_tracker import WatchTracker
-from moorings_core.api.flowcontrol.work_estimates import write_seats
-from moorings_core.api.requests.context import User
-from moorings_core.api.requests.request_info import RequestInfo
-from moorings_core.api.server import ApiServer, ServerOptions
-from moorings_core.pki.jwt_keys import TokenSigner
+from moorings_core.base import patience
+from moorings_core.base.pki.jwt_keys import TokenSigner
+from moorings_core.kubernetes.api.bootstrap import create_missing
+from moorings_core.kubernetes.api.flowcontrol.bootstrap_config import objects
+from moorings_core.kubernetes.api.flowcontrol.priority_and_fairness import FlowControl
+from moorings_core.kubernetes.api.flowcontrol.watch_tracker import WatchTracker
+from moorings_core.kubernetes.api.flowcontrol.work_estimates import write_seats
+from moorings_core.kubernetes.api.requests.context import User
+from moorings_core.kubernetes.api.requests.request_info import RequestInfo
+from moorings_core.kubernetes.api.server import ApiServer, ServerOptions
+from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.store.memory import MemoryStore
 from moorings_testing import until
 
 ANN = User("ann", ("system:authenticated",))

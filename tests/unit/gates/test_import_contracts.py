@@ -13,12 +13,13 @@ ALLOWED = {
     "moorings_core.cli.ca": "click",
 }
 FORBIDDEN = {
-    "moorings_cni.component": "moorings_core.agent.main",
+    "moorings_cni.component": "moorings_core.processes.agent.main",
     "moorings_csi.driver": "moorings_core.swaps.network.node",
-    "moorings_proxy.dns": "moorings_core.kubelet.dns_config",
+    "moorings_proxy.dns": "moorings_core.kubernetes.kubelet.dns_config",
     "moorings_gateway.node": "moorings_core.cli.options",
-    "moorings_core.operations.install": "click",
+    "moorings_core.clusters.install": "click",
     "moorings_labs.lifecycle": "click",
+    "moorings_core.kubernetes.api": "moorings_core.volumes.api",
 }
 
 
@@ -31,9 +32,9 @@ def package(tree, name):
 
 
 @pytest.mark.parametrize("violations", [{}, FORBIDDEN], ids=["kept", "broken"])
-def test_backends_and_click_stay_in_their_place(tmp_path, violations):
-    for real in ROOT.glob("*/moorings_*/*/__init__.py"):
-        package(tmp_path, ".".join(real.parts[-3:-1]))
+def test_backends_features_and_click_stay_in_their_place(tmp_path, violations):
+    for real in ROOT.glob("*/moorings_*/**/__init__.py"):
+        package(tmp_path, ".".join(real.relative_to(ROOT).parts[1:-1]))
     for importer, imported in (ALLOWED | violations).items():
         package(tmp_path, importer).write_text(f"import {imported}\n")
         if imported != "click":
@@ -44,6 +45,7 @@ def test_backends_and_click_stay_in_their_place(tmp_path, violations):
         ROOT / "pyproject.toml",
         "--contract=backends",
         "--contract=click",
+        "--contract=layers",
     ]
     result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert result.returncode == bool(violations), result.stdout

@@ -11,7 +11,7 @@ from tests.gates import durations, job_queue, jobs, progress, quarantine, report
 from tests.gates.job_queue import Budget, Job, State
 from tests.gates.suite import ROOT, Suite
 
-from moorings_core.release import VERSION
+from moorings_core.base.release import VERSION
 
 
 @pytest.fixture(autouse=True)

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.ports.objects import Key
 from moorings_gateway.node import udp_relay
 from moorings_gateway.node.endpoints import Endpoints, Servers

@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from moorings_core.release import UnknownFormat
+from moorings_core.base.release import UnknownFormat
 from moorings_gateway import model
 
 

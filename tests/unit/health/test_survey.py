@@ -9,19 +9,19 @@ from types import SimpleNamespace
 import pytest
 import yaml
 
-from moorings_core import release
-from moorings_core.api.apiextensions import volume_move_crd
+from moorings_core.base import release
+from moorings_core.base.monitoring.health_topics import Topic
 from moorings_core.client.problem_reports import write_node_condition
 from moorings_core.client.resources import API_SERVICES, CONFIG_MAPS, EVENTS, NODES, PERSISTENT_VOLUME_CLAIMS, VOLUME_MOVES
-from moorings_core.component_helpers.volume_moves import SWAP
-from moorings_core.controllers.timestamps import stamp
 from moorings_core.health.driver_findings import PROVISIONER
 from moorings_core.health.exporter import HealthExporter
 from moorings_core.health.survey import ServerFacts, survey
 from moorings_core.health.swap_findings import rolled_back_swaps
-from moorings_core.kubelet.csi.client import CsiError
-from moorings_core.monitoring.health_topics import Topic
+from moorings_core.kubernetes.controllers.timestamps import stamp
+from moorings_core.kubernetes.kubelet.csi.client import CsiError
 from moorings_core.ports.objects import uid_of
+from moorings_core.volumes.api import volume_move_crd
+from moorings_core.volumes.volume_moves import SWAP
 from moorings_testing import node
 
 ROOT = Path(__file__).parents[3]

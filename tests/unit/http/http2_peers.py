@@ -9,12 +9,12 @@ from h2 import events
 from h2.config import H2Configuration
 from h2.connection import H2Connection
 
-from moorings_core import patience
+from moorings_core.base import patience
+from moorings_core.base.http.message import Response
+from moorings_core.base.http.server import HttpServer
+from moorings_core.base.http.tls import serving_context
+from moorings_core.base.pki.authority import Authority
 from moorings_core.client import kubeconfig
-from moorings_core.http.message import Response
-from moorings_core.http.server import HttpServer
-from moorings_core.http.tls import serving_context
-from moorings_core.pki.authority import Authority
 
 LARGE = bytes(range(256)) * 4096
 

@@ -9,12 +9,12 @@ from pathlib import Path
 import pytest
 import uvloop
 
-from moorings_core import patience
+from moorings_core.base import patience
+from moorings_core.base.http import connection
+from moorings_core.base.http.message import Request, Response
+from moorings_core.base.http.server import HttpServer
+from moorings_core.base.pki.authority import Authority
 from moorings_core.client import transport
-from moorings_core.http import connection
-from moorings_core.http.message import Request, Response
-from moorings_core.http.server import HttpServer
-from moorings_core.pki.authority import Authority
 
 CLIENTS = 5
 

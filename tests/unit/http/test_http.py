@@ -7,10 +7,10 @@ from collections import Counter
 import pytest
 import uvloop
 
-from moorings_core import patience
-from moorings_core.http import connection
-from moorings_core.http.message import Response
-from moorings_core.http.server import HttpServer
+from moorings_core.base import patience
+from moorings_core.base.http import connection
+from moorings_core.base.http.message import Response
+from moorings_core.base.http.server import HttpServer
 
 LONG = 5 << 20
 

@@ -7,8 +7,8 @@ from h2 import events
 from h2.errors import ErrorCodes
 from h2.settings import SettingCodes
 
-from moorings_core.http import response_writer
-from moorings_core.http.message import Response
+from moorings_core.base.http import response_writer
+from moorings_core.base.http.message import Response
 
 from .http2_peers import LARGE, Served, connected, until
 

@@ -12,13 +12,13 @@ from h2.errors import ErrorCodes
 from hpack import Encoder
 from hyperframe import frame as f
 
-from moorings_core import patience
-from moorings_core.http import connection, connection_limits
-from moorings_core.http.http2.bounded import PREFACE, Protocol
-from moorings_core.http.http2.server_connection import ServerConnection
-from moorings_core.http.http2.server_stream import ServerStream
-from moorings_core.limits import MAX_HTTP2_CONTROL_FRAMES as MANY
-from moorings_core.limits import MAX_HTTP2_STREAMS
+from moorings_core.base import patience
+from moorings_core.base.http import connection, connection_limits
+from moorings_core.base.http.http2.bounded import PREFACE, Protocol
+from moorings_core.base.http.http2.server_connection import ServerConnection
+from moorings_core.base.http.http2.server_stream import ServerStream
+from moorings_core.base.limits import MAX_HTTP2_CONTROL_FRAMES as MANY
+from moorings_core.base.limits import MAX_HTTP2_STREAMS
 
 from .http2_peers import Served, connected, until
 

@@ -8,10 +8,10 @@ import sys
 
 import pytest
 
-from moorings_core import patience
-from moorings_core.http import connection_limits, server
-from moorings_core.http.message import Response
-from moorings_core.pki.authority import Authority
+from moorings_core.base import patience
+from moorings_core.base.http import connection_limits, server
+from moorings_core.base.http.message import Response
+from moorings_core.base.pki.authority import Authority
 
 HEAD = b"POST /%b HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n"
 GET = b"GET /%b HTTP/1.1\r\nHost: x\r\n\r\n"
@@ -153,11 +153,11 @@ async def test_trailers_do_not_change_headers(port):
 
 PROGRAM = """
 import asyncio, resource, sys, uvloop
-import moorings_core.http.connection_limits as clients
-from moorings_core.http import server
-from moorings_core.http.message import Response
-from moorings_core.pki.authority import Authority
-from moorings_core.log import setup_logging
+import moorings_core.base.http.connection_limits as clients
+from moorings_core.base.http import server
+from moorings_core.base.http.message import Response
+from moorings_core.base.pki.authority import Authority
+from moorings_core.base.log import setup_logging
 
 async def main():
     setup_logging()

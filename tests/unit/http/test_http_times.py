@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
-from moorings_core import patience
-from moorings_core.http import connection, server
-from moorings_core.http.message import Response
+from moorings_core.base import patience
+from moorings_core.base.http import connection, server
+from moorings_core.base.http.message import Response
 
 REQUEST = b"GET / HTTP/1.1\r\nHost: x\r\n\r\n"
 

@@ -5,8 +5,8 @@ from unittest.mock import Mock
 
 import pytest
 
-from moorings_core.http.message import Response
-from moorings_core.http.response_writer import GATHERED_BYTES, ResponseWriter
+from moorings_core.base.http.message import Response
+from moorings_core.base.http.response_writer import GATHERED_BYTES, ResponseWriter
 
 
 def connection():

@@ -7,12 +7,12 @@ from contextlib import suppress
 import pytest
 import uvloop
 
-from moorings_core import patience
-from moorings_core.http.http2.bounded import PREFACE
-from moorings_core.http.message import Response
-from moorings_core.http.server import HttpServer
-from moorings_core.http.tls import serving_context
-from moorings_core.pki.authority import Authority
+from moorings_core.base import patience
+from moorings_core.base.http.http2.bounded import PREFACE
+from moorings_core.base.http.message import Response
+from moorings_core.base.http.server import HttpServer
+from moorings_core.base.http.tls import serving_context
+from moorings_core.base.pki.authority import Authority
 
 REQUESTS = {
     "http/1.1": b"GET /late HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n",

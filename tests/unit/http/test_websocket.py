@@ -5,10 +5,10 @@ import struct
 
 import pytest
 
-from moorings_core import patience
-from moorings_core.http import websocket
-from moorings_core.http.duplex import websocket_messages
-from moorings_core.http.websocket import BINARY, CLOSE, CONTINUATION, PING, TEXT, Reader, WebSocketError, frame, masked_frame
+from moorings_core.base import patience
+from moorings_core.base.http import websocket
+from moorings_core.base.http.duplex import websocket_messages
+from moorings_core.base.http.websocket import BINARY, CLOSE, CONTINUATION, PING, TEXT, Reader, WebSocketError, frame, masked_frame
 
 FIN = 0x80
 

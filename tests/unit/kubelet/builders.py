@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from moorings_core.kubelet.runtime_pod_status import ContainerRun, RuntimePodStatus
+from moorings_core.kubernetes.kubelet.runtime_pod_status import ContainerRun, RuntimePodStatus
 from moorings_core.ports.runtime import ContainerDetail, ContainerState, SandboxState
 from moorings_testing import builders
 

@@ -10,13 +10,13 @@ import types
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from moorings_core.kubelet import cadvisor_metrics, cgroup_drivers, cgroup_reader
-from moorings_core.kubelet.cadvisor_exposition import Exposition
-from moorings_core.kubelet.cadvisor_metrics import CadvisorMetrics
-from moorings_core.kubelet.cgroup_drivers import Cgroupfs, Systemd
-from moorings_core.kubelet.cgroup_reader import interfaces
-from moorings_core.kubelet.cgroup_stats import Value, legacy, unified
-from moorings_core.kubelet.node_status import NodeFacts
+from moorings_core.kubernetes.kubelet import cadvisor_metrics, cgroup_drivers, cgroup_reader
+from moorings_core.kubernetes.kubelet.cadvisor_exposition import Exposition
+from moorings_core.kubernetes.kubelet.cadvisor_metrics import CadvisorMetrics
+from moorings_core.kubernetes.kubelet.cgroup_drivers import Cgroupfs, Systemd
+from moorings_core.kubernetes.kubelet.cgroup_reader import interfaces
+from moorings_core.kubernetes.kubelet.cgroup_stats import Value, legacy, unified
+from moorings_core.kubernetes.kubelet.node_status import NodeFacts
 from moorings_core.ports.runtime import POD_UID, ContainerState, RuntimeFailure, SandboxState
 
 UNIFIED = {

@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.cri.messages import has_systemd_cgroups
-from moorings_core.kubelet.cgroup_drivers import Cgroupfs, DriverError, Systemd, driver, properties
-from moorings_core.kubelet.qos_cpu_shares import QosCpuShares
+from moorings_core.kubernetes.cri.messages import has_systemd_cgroups
+from moorings_core.kubernetes.kubelet.cgroup_drivers import Cgroupfs, DriverError, Systemd, driver, properties
+from moorings_core.kubernetes.kubelet.qos_cpu_shares import QosCpuShares
 from moorings_core.ports.runtime import Resources
 
 from .builders import container, pod
@@ -95,9 +95,9 @@ async def test_a_class_without_a_group_gets_its_weight_once_it_has_one():
 @pytest.mark.parametrize(("processes", "calls"), [("", [("stop", "pod.slice")]), ("7\n", [])])
 def test_a_slice_is_stopped_only_without_processes(tmp_path, monkeypatch, processes, calls):
     commands = []
-    monkeypatch.setattr("moorings_core.programs.run", lambda command, timeout: commands.append(tuple(command[1:])))
+    monkeypatch.setattr("moorings_core.base.programs.run", lambda command, timeout: commands.append(tuple(command[1:])))
     for name, value in {"ROOT": tmp_path, "CONTROL": tmp_path}.items():
-        monkeypatch.setattr(f"moorings_core.kubelet.cgroup_drivers.{name}", value)
+        monkeypatch.setattr(f"moorings_core.kubernetes.kubelet.cgroup_drivers.{name}", value)
     (tmp_path / "cgroup.controllers").touch()
     (tmp_path / "pod.slice/a.scope").mkdir(parents=True)
     (tmp_path / "pod.slice/a.scope/cgroup.procs").write_text(processes)

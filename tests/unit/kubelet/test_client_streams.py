@@ -5,9 +5,9 @@ import socket
 
 import pytest
 
-from moorings_core.kubelet.streams import spdy
-from moorings_core.kubelet.streams.client_streams import CLOSE, ERROR, OTHER, STDERR, STDIN, STDOUT, SpdyClient
-from moorings_core.limits import MAX_STREAM_HEADER_BYTES
+from moorings_core.base.limits import MAX_STREAM_HEADER_BYTES
+from moorings_core.kubernetes.kubelet.streams import spdy
+from moorings_core.kubernetes.kubelet.streams.client_streams import CLOSE, ERROR, OTHER, STDERR, STDIN, STDOUT, SpdyClient
 
 
 class Peer:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_core.kubelet.container_runs import run_of
+from moorings_core.kubernetes.kubelet.container_runs import run_of
 from moorings_core.ports.errors import BadRequest
 
 from .builders import observed, pod, run

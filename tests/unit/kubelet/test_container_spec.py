@@ -2,9 +2,9 @@
 
 import pytest
 
-from moorings_core.kubelet.cgroup_drivers import legacy, unified
-from moorings_core.kubelet.container_spec import container_spec, namespaces, pod_resources, resources, sandbox_spec, security
-from moorings_core.kubelet.environment import MissingSource
+from moorings_core.kubernetes.kubelet.cgroup_drivers import legacy, unified
+from moorings_core.kubernetes.kubelet.container_spec import container_spec, namespaces, pod_resources, resources, sandbox_spec, security
+from moorings_core.kubernetes.kubelet.environment import MissingSource
 from moorings_core.ports.runtime import ImageInfo, Namespaces
 
 from .builders import container, pod

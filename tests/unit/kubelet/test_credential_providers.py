@@ -6,8 +6,8 @@ import json
 import pytest
 
 from moorings_core.client.resources import PODS, SERVICE_ACCOUNTS
-from moorings_core.kubelet import credential_providers
-from moorings_core.kubelet.credential_providers import CredentialProviders
+from moorings_core.kubernetes.kubelet import credential_providers
+from moorings_core.kubernetes.kubelet.credential_providers import CredentialProviders
 from moorings_core.ports.runtime import Credentials
 from moorings_testing import pod
 

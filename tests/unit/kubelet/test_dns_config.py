@@ -3,7 +3,7 @@
 import pytest
 
 from moorings_core.config.resolv_conf import read_resolv_conf
-from moorings_core.kubelet.dns_config import ClusterDns, hostname, hosts_file, pod_dns
+from moorings_core.kubernetes.kubelet.dns_config import ClusterDns, hostname, hosts_file, pod_dns
 
 from .builders import pod
 

@@ -6,14 +6,14 @@ import types
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.client.resources import ENDPOINT_SLICES
 from moorings_core.kernel.inbound_traffic import Connection
-from moorings_core.kubelet import endpoint_drain
-from moorings_core.kubelet.endpoint_drain import EndpointDrain
-from moorings_core.kubelet.endpoint_drain_plan import idle_seconds, served_ports, time_limit
-from moorings_core.kubelet.handlers import HandlerResult
-from moorings_core.kubelet.termination import Terminator
+from moorings_core.kubernetes.kubelet import endpoint_drain
+from moorings_core.kubernetes.kubelet.endpoint_drain import EndpointDrain
+from moorings_core.kubernetes.kubelet.endpoint_drain_plan import idle_seconds, served_ports, time_limit
+from moorings_core.kubernetes.kubelet.handlers import HandlerResult
+from moorings_core.kubernetes.kubelet.termination import Terminator
 from moorings_testing import endpoint_slice, pod, service, until
 
 from . import builders

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.kubelet.environment import MissingSource, environment, expand, field_value, resource_value, service_variables
+from moorings_core.kubernetes.kubelet.environment import MissingSource, environment, expand, field_value, resource_value, service_variables
 
 from .builders import container, pod
 

@@ -2,9 +2,9 @@
 
 import pytest
 
-from moorings_core.kubelet.eviction import ranking
-from moorings_core.kubelet.eviction.thresholds import Observation, Pressure, configured
-from moorings_core.kubelet.node_status import NodeFacts
+from moorings_core.kubernetes.kubelet.eviction import ranking
+from moorings_core.kubernetes.kubelet.eviction.thresholds import Observation, Pressure, configured
+from moorings_core.kubernetes.kubelet.node_status import NodeFacts
 from moorings_core.ports.cluster import KubeletConfig
 from moorings_testing import builders
 

@@ -6,13 +6,13 @@ import subprocess
 
 import pytest
 
-from moorings_core.kubelet.volumes import empty_dirs, fs_group, host_paths
-from moorings_core.kubelet.volumes.atomic_writer import File, write
-from moorings_core.kubelet.volumes.errors import VolumeError
-from moorings_core.kubelet.volumes.image_volumes import ImageVolumes
-from moorings_core.kubelet.volumes.projected_volumes import volume_files
-from moorings_core.kubelet.volumes.referenced_objects import Snapshot
-from moorings_core.kubelet.volumes.volume_manager import VolumeManager, container_mounts, read_only_volumes
+from moorings_core.kubernetes.kubelet.volumes import empty_dirs, fs_group, host_paths
+from moorings_core.kubernetes.kubelet.volumes.atomic_writer import File, write
+from moorings_core.kubernetes.kubelet.volumes.errors import VolumeError
+from moorings_core.kubernetes.kubelet.volumes.image_volumes import ImageVolumes
+from moorings_core.kubernetes.kubelet.volumes.projected_volumes import volume_files
+from moorings_core.kubernetes.kubelet.volumes.referenced_objects import Snapshot
+from moorings_core.kubernetes.kubelet.volumes.volume_manager import VolumeManager, container_mounts, read_only_volumes
 from moorings_core.ports.runtime import MountSpec
 
 from .builders import container, pod

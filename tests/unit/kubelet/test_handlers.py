@@ -7,9 +7,9 @@ import grpc
 import grpc.aio
 import pytest
 
-from moorings_core import patience
-from moorings_core.kubelet.handlers import HandlerError, HandlerResult, HandlerRunner, port_number
-from moorings_core.kubelet.http_get import BodyError, RequestError, headers, target
+from moorings_core.base import patience
+from moorings_core.kubernetes.kubelet.handlers import HandlerError, HandlerResult, HandlerRunner, port_number
+from moorings_core.kubernetes.kubelet.http_get import BodyError, RequestError, headers, target
 
 from .builders import container
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_core.kubelet.image_gc import bytes_to_free, plan
+from moorings_core.kubernetes.kubelet.image_gc import bytes_to_free, plan
 from moorings_core.ports.cluster import KubeletConfig
 from moorings_core.ports.runtime import StoredImage
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_core.kubelet.image_manager import ImageManager, ImageNotReady
+from moorings_core.kubernetes.kubelet.image_manager import ImageManager, ImageNotReady
 from moorings_core.ports.cluster import Timing
 from moorings_core.ports.runtime import ImageInfo, RuntimeFailure
 

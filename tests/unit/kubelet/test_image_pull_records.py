@@ -8,8 +8,8 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from moorings_core.kubelet.credential_providers import PodIdentities
-from moorings_core.kubelet.image_manager import ImageManager, ImageNotReady
+from moorings_core.kubernetes.kubelet.credential_providers import PodIdentities
+from moorings_core.kubernetes.kubelet.image_manager import ImageManager, ImageNotReady
 from moorings_core.ports.cluster import KubeletConfig, Timing
 from moorings_core.ports.runtime import Credentials, ImageInfo, RuntimeFailure, StoredImage
 

@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from moorings_core.kubelet.image_pull_secrets import entries, matching
+from moorings_core.kubernetes.kubelet.image_pull_secrets import entries, matching
 from moorings_core.ports.runtime import Credentials
 
 ME = Credentials("me", "a:b")

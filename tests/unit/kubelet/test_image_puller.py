@@ -5,8 +5,8 @@ import itertools
 
 import pytest
 
-from moorings_core.kubelet import image_manager
-from moorings_core.kubelet.image_manager import ImagePuller
+from moorings_core.kubernetes.kubelet import image_manager
+from moorings_core.kubernetes.kubelet.image_manager import ImagePuller
 from moorings_core.ports.cluster import KubeletConfig
 from moorings_core.ports.runtime import Download, RuntimeFailure
 

@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core.kubelet import directories
-from moorings_core.kubelet.volumes import volume_manager as managers
-from moorings_core.kubelet.volumes.image_volumes import ImageVolumes
-from moorings_core.kubelet.volumes.referenced_objects import Snapshot
-from moorings_core.kubelet.volumes.volume_manager import VolumeManager
+from moorings_core.kubernetes.kubelet import directories
+from moorings_core.kubernetes.kubelet.volumes import volume_manager as managers
+from moorings_core.kubernetes.kubelet.volumes.image_volumes import ImageVolumes
+from moorings_core.kubernetes.kubelet.volumes.referenced_objects import Snapshot
+from moorings_core.kubernetes.kubelet.volumes.volume_manager import VolumeManager
 
 from .builders import container, pod
 

@@ -6,7 +6,7 @@ import os
 
 import pytest
 
-from moorings_core.kubelet.local_storage_eviction import (
+from moorings_core.kubernetes.kubelet.local_storage_eviction import (
     LimitExceeded,
     LocalStorageEviction,
     Used,

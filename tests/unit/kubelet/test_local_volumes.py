@@ -8,8 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from moorings_core.kernel import loop_devices, mounts
-from moorings_core.kubelet.volumes import fs_group
-from moorings_core.kubelet.volumes.local_volumes import PLUGIN, LocalVolumeError, grow, prepare
+from moorings_core.kubernetes.kubelet.volumes import fs_group
+from moorings_core.kubernetes.kubelet.volumes.local_volumes import PLUGIN, LocalVolumeError, grow, prepare
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0 or not shutil.which("blkid"), reason="needs root and blkid")
 

@@ -9,9 +9,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.kubelet.pod_logs import log_file
-from moorings_core.kubelet.pod_logs.read_logs import LogOptions, read
-from moorings_core.kubelet.termination_message import read_termination_messages
+from moorings_core.kubernetes.kubelet.pod_logs import log_file
+from moorings_core.kubernetes.kubelet.pod_logs.read_logs import LogOptions, read
+from moorings_core.kubernetes.kubelet.termination_message import read_termination_messages
 from moorings_core.ports.errors import BadRequest
 
 from .builders import container, observed, pod, run

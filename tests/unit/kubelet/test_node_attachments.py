@@ -2,10 +2,10 @@
 
 import pytest
 
+from moorings_core.base.component_helpers.csi_names import attachment_name
 from moorings_core.client.resources import VOLUME_ATTACHMENTS
-from moorings_core.component_helpers.csi_names import attachment_name
-from moorings_core.kubelet.csi import node_attachments
-from moorings_core.kubelet.csi.errors import VolumeNotReady
+from moorings_core.kubernetes.kubelet.csi import node_attachments
+from moorings_core.kubernetes.kubelet.csi.errors import VolumeNotReady
 
 DRIVER = "disks.example.com"
 NAME = attachment_name(DRIVER, "disk", "node-1")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_core.kubelet.node_labels import annotation, changed
+from moorings_core.kubernetes.kubelet.node_labels import annotation, changed
 
 
 def node(labels, given=None):

@@ -5,8 +5,8 @@ from urllib.parse import quote
 
 import pytest
 
-from moorings_core.http.message import Request
-from moorings_core.kubelet import node_logs
+from moorings_core.base.http.message import Request
+from moorings_core.kubernetes.kubelet import node_logs
 
 
 @pytest.fixture

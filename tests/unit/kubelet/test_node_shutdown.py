@@ -1,6 +1,6 @@
 """In which order, and with how much time, pods end when their node shuts down."""
 
-from moorings_core.kubelet.node_shutdown import plan
+from moorings_core.kubernetes.kubelet.node_shutdown import plan
 from moorings_core.ports.cluster import KubeletConfig, ShutdownGroup
 
 

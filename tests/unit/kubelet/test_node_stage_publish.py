@@ -11,14 +11,14 @@ from dataclasses import replace
 
 import pytest
 
-from moorings_core import patience
-from moorings_core.kubelet.csi import node_attachments
-from moorings_core.kubelet.csi import node_stage_publish as csi_volumes
-from moorings_core.kubelet.csi.client import CsiError
-from moorings_core.kubelet.csi.driver_registration import Driver
-from moorings_core.kubelet.csi.errors import AttachLimitExceeded, VolumeNotReady
-from moorings_core.kubelet.csi.node_stage_publish import CsiMounter
-from moorings_core.kubelet.volumes.volume_manager import VolumeError, VolumeManager
+from moorings_core.base import patience
+from moorings_core.kubernetes.kubelet.csi import node_attachments
+from moorings_core.kubernetes.kubelet.csi import node_stage_publish as csi_volumes
+from moorings_core.kubernetes.kubelet.csi.client import CsiError
+from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
+from moorings_core.kubernetes.kubelet.csi.errors import AttachLimitExceeded, VolumeNotReady
+from moorings_core.kubernetes.kubelet.csi.node_stage_publish import CsiMounter
+from moorings_core.kubernetes.kubelet.volumes.volume_manager import VolumeError, VolumeManager
 
 BOTH = ["Ephemeral", "Persistent"]
 TOKENS = "csi.storage.k8s.io/serviceAccount.tokens"

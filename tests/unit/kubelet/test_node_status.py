@@ -4,13 +4,13 @@ import asyncio
 
 import pytest
 
-from moorings_core import problems
-from moorings_core.api.bootstrap import create_missing
+from moorings_core.base import problems
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import CONFIG_MAPS, EVENTS, LEASES, NODES
-from moorings_core.kubelet import node_events
-from moorings_core.kubelet import node_status as nodes
-from moorings_core.kubelet.node_status import NodeFacts, NodeStatus
+from moorings_core.kubernetes.api.bootstrap import create_missing
+from moorings_core.kubernetes.kubelet import node_events
+from moorings_core.kubernetes.kubelet import node_status as nodes
+from moorings_core.kubernetes.kubelet.node_status import NodeFacts, NodeStatus
 from moorings_core.ports.cluster import Timing
 from moorings_core.ports.runtime import Conditions, RuntimeUnreachable
 from moorings_core.swaps.stored_file import edit_file

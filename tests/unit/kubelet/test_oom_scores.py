@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_core.kubelet.container_spec import resources
+from moorings_core.kubernetes.kubelet.container_spec import resources
 
 from .builders import container, pod, sidecar
 

@@ -7,13 +7,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from moorings_core.base.component_helpers.reclaimed import MEMORY, MILLICPU, PODS
 from moorings_core.client.resources import NODES
-from moorings_core.component_helpers.reclaimed import MEMORY, MILLICPU, PODS
-from moorings_core.kubelet.overcommit import reclaimed_pods
-from moorings_core.kubelet.overcommit.meter import SYSTEM, Counted, usage_between
-from moorings_core.kubelet.overcommit.reservations import Amounts, Demand, offered, reclaimable, reserve
+from moorings_core.kubernetes.kubelet.overcommit import reclaimed_pods
+from moorings_core.kubernetes.kubelet.overcommit.meter import SYSTEM, Counted, usage_between
+from moorings_core.kubernetes.kubelet.overcommit.reservations import Amounts, Demand, offered, reclaimable, reserve
+from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
 from moorings_core.ports.cluster import OvercommitConfig
-from moorings_core.scheduler.offline import OfflineScheduler
 from moorings_testing import builders as b
 
 from .test_node_status import registered
@@ -107,7 +107,8 @@ async def test_the_resources_outlast_a_restart_and_go_when_over_commit_is_turned
 
 @pytest.mark.slow
 def test_an_agent_imports_nothing_of_it_unasked():
-    code = "import sys, moorings_core.agent.main; print([name for name in sys.modules if 'overcommit' in name or 'reclaimed' in name])"
+    code = "import sys, moorings_core.processes.agent.main"
+    code += "; print([name for name in sys.modules if 'overcommit' in name or 'reclaimed' in name])"
     assert subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout == "[]\n"
 
 

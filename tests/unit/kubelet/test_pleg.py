@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_core.kubelet.pleg import PodLifecycleEventGenerator
+from moorings_core.kubernetes.kubelet.pleg import PodLifecycleEventGenerator
 from moorings_core.ports.runtime import POD_UID, ContainerDetail, ContainerState, SandboxState
 
 

@@ -4,8 +4,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.backoff import Backoff
-from moorings_core.kubelet.pod_actions import (
+from moorings_core.base.backoff import Backoff
+from moorings_core.kubernetes.kubelet.pod_actions import (
     CreateSandbox,
     KillContainer,
     ProbeView,
@@ -15,7 +15,7 @@ from moorings_core.kubelet.pod_actions import (
     deadline_left,
     finished_phase,
 )
-from moorings_core.kubelet.runtime_pod_status import RuntimePodStatus
+from moorings_core.kubernetes.kubelet.runtime_pod_status import RuntimePodStatus
 
 from .builders import container, observed, pod, run, sandbox, sidecar
 

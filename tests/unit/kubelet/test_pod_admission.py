@@ -4,8 +4,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.kubelet.pod_admission import is_choosy, refusal
-from moorings_core.kubelet.resource_admission import insufficient_resource
+from moorings_core.kubernetes.kubelet.pod_admission import is_choosy, refusal
+from moorings_core.kubernetes.kubelet.resource_admission import insufficient_resource
 
 from .builders import container, pod
 

@@ -7,9 +7,9 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_pem_private_key
 
-from moorings_core.kubelet.environment import MissingSource
-from moorings_core.kubelet.volumes.pod_certificates import PodCertificates, key_and_proof, sources
-from moorings_core.kubelet.volumes.projected_volumes import volume_files
+from moorings_core.kubernetes.kubelet.environment import MissingSource
+from moorings_core.kubernetes.kubelet.volumes.pod_certificates import PodCertificates, key_and_proof, sources
+from moorings_core.kubernetes.kubelet.volumes.projected_volumes import volume_files
 from moorings_core.ports.errors import NotFound
 
 from .builders import pod

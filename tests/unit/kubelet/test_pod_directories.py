@@ -4,9 +4,9 @@ import os
 
 import pytest
 
-from moorings_core.kubelet.local_storage_eviction import measure
-from moorings_core.kubelet.volumes.errors import VolumeError
-from moorings_core.kubelet.volumes.volume_manager import VolumeManager
+from moorings_core.kubernetes.kubelet.local_storage_eviction import measure
+from moorings_core.kubernetes.kubelet.volumes.errors import VolumeError
+from moorings_core.kubernetes.kubelet.volumes.volume_manager import VolumeManager
 
 
 @pytest.mark.slow

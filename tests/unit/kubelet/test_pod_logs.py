@@ -5,9 +5,9 @@ import os
 
 import pytest
 
-from moorings_core import patience
-from moorings_core.kubelet.pod_logs import links, log_paths, log_rotation
-from moorings_core.kubelet.runtime_pod_status import CONTAINER, NAME, NAMESPACE
+from moorings_core.base import patience
+from moorings_core.kubernetes.kubelet.pod_logs import links, log_paths, log_rotation
+from moorings_core.kubernetes.kubelet.runtime_pod_status import CONTAINER, NAME, NAMESPACE
 from moorings_core.ports.cluster import KubeletConfig
 from moorings_core.ports.runtime import POD_UID, ContainerState, RuntimeFailure
 

@@ -2,7 +2,7 @@
 
 import itertools
 
-from moorings_core.kubelet.pod_metrics import PodMetrics
+from moorings_core.kubernetes.kubelet.pod_metrics import PodMetrics
 
 
 def running(run):

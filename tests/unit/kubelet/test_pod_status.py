@@ -4,9 +4,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.kubelet.pod_actions import ProbeView, RestartHistory
-from moorings_core.kubelet.pod_status import View, pod_status, timestamp, written
-from moorings_core.kubelet.runtime_pod_status import RuntimePodStatus
+from moorings_core.kubernetes.kubelet.pod_actions import ProbeView, RestartHistory
+from moorings_core.kubernetes.kubelet.pod_status import View, pod_status, timestamp, written
+from moorings_core.kubernetes.kubelet.runtime_pod_status import RuntimePodStatus
 
 from .builders import container, observed, pod, run, sandbox, sidecar
 

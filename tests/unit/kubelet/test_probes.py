@@ -7,10 +7,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core import patience
-from moorings_core.kubelet.handlers import HandlerError, HandlerResult
-from moorings_core.kubelet.pod_actions import ProbeView
-from moorings_core.kubelet.probes import ContainerProbes, ProberManager, Streak, reported, step
+from moorings_core.base import patience
+from moorings_core.kubernetes.kubelet.handlers import HandlerError, HandlerResult
+from moorings_core.kubernetes.kubelet.pod_actions import ProbeView
+from moorings_core.kubernetes.kubelet.probes import ContainerProbes, ProberManager, Streak, reported, step
 
 from .builders import container
 

@@ -7,11 +7,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.kubelet.environment import MissingSource
-from moorings_core.kubelet.volumes import subpaths
-from moorings_core.kubelet.volumes.atomic_writer import File, read, write
-from moorings_core.kubelet.volumes.projected_volumes import config_map_data, secret_data, volume_files
-from moorings_core.kubelet.volumes.volume_manager import VolumeError, container_mounts
+from moorings_core.kubernetes.kubelet.environment import MissingSource
+from moorings_core.kubernetes.kubelet.volumes import subpaths
+from moorings_core.kubernetes.kubelet.volumes.atomic_writer import File, read, write
+from moorings_core.kubernetes.kubelet.volumes.projected_volumes import config_map_data, secret_data, volume_files
+from moorings_core.kubernetes.kubelet.volumes.volume_manager import VolumeError, container_mounts
 
 from .builders import container, pod
 

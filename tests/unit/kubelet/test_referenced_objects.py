@@ -6,9 +6,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from moorings_core.kubelet import pod_volumes
-from moorings_core.kubelet.volumes import referenced_objects
-from moorings_core.kubelet.volumes.referenced_objects import ReferencedObjects
+from moorings_core.kubernetes.kubelet import pod_volumes
+from moorings_core.kubernetes.kubelet.volumes import referenced_objects
+from moorings_core.kubernetes.kubelet.volumes.referenced_objects import ReferencedObjects
 from moorings_core.ports.cluster import Timing
 from moorings_core.ports.errors import NotFound
 

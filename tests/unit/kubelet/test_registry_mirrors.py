@@ -2,8 +2,8 @@
 
 import tomllib
 
-from moorings_core.cri.containerd_settings import of_file
-from moorings_core.cri.registry_mirrors import configure
+from moorings_core.kubernetes.cri.containerd_settings import of_file
+from moorings_core.kubernetes.cri.registry_mirrors import configure
 
 
 def test_files_come_and_go_with_the_mirrors_and_an_administrator_s_stay(tmp_path):

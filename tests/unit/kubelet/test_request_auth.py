@@ -4,8 +4,8 @@ import types
 
 import pytest
 
-from moorings_core.kubelet.request_auth import RequestAuthorizer
-from moorings_core.kubelet.server import AgentServer
+from moorings_core.kubernetes.kubelet.request_auth import RequestAuthorizer
+from moorings_core.kubernetes.kubelet.server import AgentServer
 from moorings_core.ports.errors import Forbidden, Unauthorized
 
 TOKEN = "t" * 1200

@@ -5,11 +5,11 @@ import json
 
 import pytest
 
-from moorings_core.backoff import Backoff
-from moorings_core.kubelet import resize_plan
-from moorings_core.kubelet.container_spec import RESOURCES, resources
-from moorings_core.kubelet.pod_actions import RestartHistory, StartContainer
-from moorings_core.kubelet.pod_actions import compute_pod_actions as next_steps
+from moorings_core.base.backoff import Backoff
+from moorings_core.kubernetes.kubelet import resize_plan
+from moorings_core.kubernetes.kubelet.container_spec import RESOURCES, resources
+from moorings_core.kubernetes.kubelet.pod_actions import RestartHistory, StartContainer
+from moorings_core.kubernetes.kubelet.pod_actions import compute_pod_actions as next_steps
 
 from .builders import container, observed, pod, run
 

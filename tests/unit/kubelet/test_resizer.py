@@ -2,8 +2,8 @@
 
 import types
 
-from moorings_core.kubelet.allocation_manager import AllocationManager
-from moorings_core.kubelet.pod_state import PodState
+from moorings_core.kubernetes.kubelet.allocation_manager import AllocationManager
+from moorings_core.kubernetes.kubelet.pod_state import PodState
 
 from .builders import container, observed, pod
 

@@ -1,9 +1,9 @@
 """The restart rule RestartAllContainers: exit codes that count, and which containers are killed and started."""
 
-from moorings_core.backoff import Backoff
-from moorings_core.kubelet import restart_all_containers
-from moorings_core.kubelet.pod_actions import KillContainer, RestartHistory, StartContainer, compute_pod_actions, finished_phase
-from moorings_core.kubelet.pod_status import View, pod_status
+from moorings_core.base.backoff import Backoff
+from moorings_core.kubernetes.kubelet import restart_all_containers
+from moorings_core.kubernetes.kubelet.pod_actions import KillContainer, RestartHistory, StartContainer, compute_pod_actions, finished_phase
+from moorings_core.kubernetes.kubelet.pod_status import View, pod_status
 
 from .builders import container, observed, pod, run, sandbox, sidecar
 

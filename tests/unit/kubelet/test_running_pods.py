@@ -5,8 +5,8 @@ from types import SimpleNamespace
 import orjson
 import pytest
 
-from moorings_core.kubelet.request_auth import RequestAuthorizer
-from moorings_core.kubelet.server import AgentServer
+from moorings_core.kubernetes.kubelet.request_auth import RequestAuthorizer
+from moorings_core.kubernetes.kubelet.server import AgentServer
 
 
 class Running:

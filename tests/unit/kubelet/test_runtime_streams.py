@@ -9,7 +9,7 @@ import threading
 import pytest
 import uvloop
 
-from moorings_core.kubelet.streams.remote_command import dial_spdy
+from moorings_core.kubernetes.kubelet.streams.remote_command import dial_spdy
 
 VERDICT = b"verdict" * 1000
 

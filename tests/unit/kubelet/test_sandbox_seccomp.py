@@ -2,7 +2,7 @@
 
 import json
 
-from moorings_core.kubelet import sandbox_seccomp
+from moorings_core.kubernetes.kubelet import sandbox_seccomp
 
 
 def test_a_profile_is_put_right_and_left_alone_when_it_is(tmp_path):

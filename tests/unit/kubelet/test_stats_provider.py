@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from moorings_core.kubelet.cgroups import NodeUsage, node_usage
-from moorings_core.kubelet.stats_provider import Sample, StatsProvider, earlier
+from moorings_core.kubernetes.kubelet.cgroups import NodeUsage, node_usage
+from moorings_core.kubernetes.kubelet.stats_provider import Sample, StatsProvider, earlier
 from moorings_core.ports.runtime import ContainerUsage
 
 LABELS = {"io.kubernetes.pod.name": "web", "io.kubernetes.pod.namespace": "default"}

@@ -5,9 +5,9 @@ from contextlib import asynccontextmanager
 
 import pytest
 
-from moorings_core import patience
-from moorings_core.kubelet import status_manager
-from moorings_core.kubelet.status_manager import StatusManager
+from moorings_core.base import patience
+from moorings_core.kubernetes.kubelet import status_manager
+from moorings_core.kubernetes.kubelet.status_manager import StatusManager
 from moorings_core.ports.errors import Conflict, NotFound, ServiceUnavailable
 
 from .builders import pod

@@ -7,7 +7,7 @@ from shutil import which
 
 import pytest
 
-from moorings_core.kubelet import sysctls
+from moorings_core.kubernetes.kubelet import sysctls
 
 from .builders import pod
 

@@ -3,9 +3,9 @@
 import pytest
 
 from moorings_core.kernel import remote_mounts
-from moorings_core.kubelet.volumes.errors import VolumeError
-from moorings_core.kubelet.volumes.image_volumes import ImageVolumes
-from moorings_core.kubelet.volumes.volume_manager import VolumeManager
+from moorings_core.kubernetes.kubelet.volumes.errors import VolumeError
+from moorings_core.kubernetes.kubelet.volumes.image_volumes import ImageVolumes
+from moorings_core.kubernetes.kubelet.volumes.volume_manager import VolumeManager
 
 from .builders import container, pod
 

@@ -5,13 +5,13 @@ import stat
 
 import pytest
 
-from moorings_core.kubelet.container_spec import security
-from moorings_core.kubelet.dns_config import HostnameError, hosts_file, kernel_hostname
-from moorings_core.kubelet.env_file_parser import value_of
-from moorings_core.kubelet.environment import MissingSource, environment
-from moorings_core.kubelet.unsupported_features import NotSupported, unsupported
-from moorings_core.kubelet.volumes import env_file_reader, fs_group
-from moorings_core.kubelet.volumes.volume_manager import container_mounts
+from moorings_core.kubernetes.kubelet.container_spec import security
+from moorings_core.kubernetes.kubelet.dns_config import HostnameError, hosts_file, kernel_hostname
+from moorings_core.kubernetes.kubelet.env_file_parser import value_of
+from moorings_core.kubernetes.kubelet.environment import MissingSource, environment
+from moorings_core.kubernetes.kubelet.unsupported_features import NotSupported, unsupported
+from moorings_core.kubernetes.kubelet.volumes import env_file_reader, fs_group
+from moorings_core.kubernetes.kubelet.volumes.volume_manager import container_mounts
 from moorings_core.ports.runtime import Features, ImageInfo
 
 from .builders import container, pod

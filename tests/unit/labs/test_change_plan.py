@@ -2,10 +2,10 @@
 
 import pytest
 
+from moorings_core.clusters.apply.change_plan import ApplyMethod, NotChangeable, labels, plan, require_possible
 from moorings_core.config import load_text
 from moorings_core.config.diff import changed_fields
 from moorings_core.config.json_schema import schema
-from moorings_core.operations.apply.change_plan import ApplyMethod, NotChangeable, labels, plan, require_possible
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_labs.layout import Layout, State
 from moorings_labs.lifecycle import lab_site

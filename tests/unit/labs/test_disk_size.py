@@ -2,8 +2,8 @@
 
 import pytest
 
+from moorings_core.clusters.apply.change_plan import plan
 from moorings_core.config import ConfigError, load_text
-from moorings_core.operations.apply.change_plan import plan
 
 CLUSTER = "lab:\n  nodes: [{name: one, disk: %s}]"
 

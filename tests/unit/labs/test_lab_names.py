@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from moorings_core.operations.nodes.node_names import BadName, check_node
+from moorings_core.clusters.nodes.node_names import BadName, check_node
 from moorings_labs import layout
 from moorings_labs.cli import lab_argument
 from moorings_labs.layout import Layout, State

@@ -3,8 +3,8 @@
 import dns.message
 import pytest
 
+from moorings_core.clusters.install import systemd_units
 from moorings_core.config import load_text
-from moorings_core.operations.install import systemd_units
 from moorings_labs.bundled.cluster_files import by_name
 from moorings_labs.lab import LabError
 from moorings_labs.like import creation, resolver

@@ -5,7 +5,7 @@ import asyncio
 import pytest
 from tests.bench.memory_client import MemoryClient
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.client.resources import CSI_DRIVERS, CSI_NODES, CSI_STORAGE_CAPACITIES, NODES, STORAGE_CLASSES
 from moorings_core.config.storage_choice import ERROR
 from moorings_labs.lifecycle import storage_readiness

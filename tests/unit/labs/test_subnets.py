@@ -5,8 +5,8 @@ from ipaddress import IPv4Network
 
 import pytest
 
+from moorings_core.clusters.apply import change_plan
 from moorings_core.config import ConfigError, load_text
-from moorings_core.operations.apply import change_plan
 from moorings_labs import layout
 from moorings_labs.layout import Layout
 from moorings_labs.lifecycle import preflight

@@ -4,16 +4,16 @@ import asyncio
 from datetime import UTC, datetime
 from unittest.mock import AsyncMock, Mock
 
+from moorings_core.base.pki import ca_rotation, file_set
+from moorings_core.base.pki.authority import Authority
+from moorings_core.base.pki.encryption_keys import Keyring
+from moorings_core.base.pki.jwt_keys import TokenSigner
+from moorings_core.base.pki.trust_bundle import REACHED
 from moorings_core.client.resources import NODES, SECRETS
-from moorings_core.operations.keys.ca_rotation_driver import nodes_behind
-from moorings_core.pki import ca_rotation, file_set
-from moorings_core.pki.authority import Authority
-from moorings_core.pki.encryption_keys import Keyring
-from moorings_core.pki.jwt_keys import TokenSigner
-from moorings_core.pki.trust_bundle import REACHED
+from moorings_core.clusters.keys.ca_rotation_driver import nodes_behind
+from moorings_core.clusters.keys.ca_rotation_follower import CaRotationFollower, files_for
+from moorings_core.clusters.keys.certificates import ServerCertificates, prepare_pki
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.server.ca_rotation_follower import CaRotationFollower, files_for
-from moorings_core.server.certificates import ServerCertificates, prepare_pki
 from moorings_testing import until
 
 

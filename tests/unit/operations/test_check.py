@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pytest
 
-from moorings_core.operations.check.cleanup import PROVISIONED_BY, is_provisioned_for
-from moorings_core.operations.check.results import CannotCheck, Settings
-from moorings_core.operations.check.survey import Node, choose_nodes
+from moorings_core.health.check.cleanup import PROVISIONED_BY, is_provisioned_for
+from moorings_core.health.check.results import CannotCheck, Settings
+from moorings_core.health.check.survey import Node, choose_nodes
 
 SETTINGS = Settings("", "", frozenset(), nodes=(), max_nodes=6, storage_classes=(), from_here=False, timeout=1, settle=1)
 NODES = [*(Node(f"n{i}", "a") for i in range(5000)), Node("alone", "b"), Node("off", "c", "off"), Node("tainted", "d", is_open=False)]

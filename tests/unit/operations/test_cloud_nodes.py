@@ -5,13 +5,13 @@ from __future__ import annotations
 import pytest
 from click.testing import CliRunner
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
+from moorings_core.base.pki.authority import Authority
+from moorings_core.base.pki.kubeconfig import kubeconfig
 from moorings_core.client import drain
 from moorings_core.client.drain import DrainRefused
 from moorings_core.client.resources import CONFIG_MAPS, NODES, PODS
-from moorings_core.operations.nodes import cloud_nodes
-from moorings_core.pki.authority import Authority
-from moorings_core.pki.kubeconfig import kubeconfig
+from moorings_core.clusters.nodes import cloud_nodes
 from moorings_core.ports.errors import AlreadyExists, NotFound
 from moorings_labs.cli.node import node as verbs
 from moorings_testing import node, pod

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
+from moorings_core.base.terminal.finding_output import exit_code
 from moorings_core.cli import check, cis, cluster
 from moorings_core.ports.findings import Failure, Finding, Verdict
-from moorings_core.terminal.finding_output import exit_code
 
 STATUS = """\
   store         sqlite

@@ -7,16 +7,16 @@ from click.testing import CliRunner
 from hypothesis import given
 from hypothesis import strategies as st
 
+from moorings_core.base.pki.authority import Authority
+from moorings_core.base.pki.join_token import JoinToken
+from moorings_core.base.pki.node_credentials import NodeCredentials
 from moorings_core.cli import install
+from moorings_core.clusters.install import systemd_units
+from moorings_core.clusters.install.agent import flags_without_effect
+from moorings_core.clusters.install.install_wait import node_problem
+from moorings_core.clusters.nodes import credentials
 from moorings_core.config import installation
 from moorings_core.config.installation import Flags
-from moorings_core.operations.install import systemd_units
-from moorings_core.operations.install.agent import flags_without_effect
-from moorings_core.operations.install.install_wait import node_problem
-from moorings_core.operations.nodes import credentials
-from moorings_core.pki.authority import Authority
-from moorings_core.pki.join_token import JoinToken
-from moorings_core.pki.node_credentials import NodeCredentials
 from moorings_core.ports.errors import MooringsError
 from moorings_testing import node
 

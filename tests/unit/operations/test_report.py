@@ -5,12 +5,12 @@ import base64
 import pytest
 import yaml
 
-from moorings_core.operations.report import collection, from_hosts
-from moorings_core.operations.report.archive import Report, host_file
-from moorings_core.operations.report.redaction import learn_secret
-from moorings_core.operations.report.scrubber import Scrubber
-from moorings_core.pki.authority import Authority
-from moorings_core.pki.join_token import JoinToken
+from moorings_core.base.pki.authority import Authority
+from moorings_core.base.pki.join_token import JoinToken
+from moorings_core.clusters.report import collection, from_hosts
+from moorings_core.clusters.report.archive import Report, host_file
+from moorings_core.clusters.report.redaction import learn_secret
+from moorings_core.clusters.report.scrubber import Scrubber
 from moorings_core.ports.errors import MooringsError
 from tests.support.report_archive import files_of
 

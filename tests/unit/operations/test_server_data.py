@@ -8,18 +8,18 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from moorings_core.api.identity_lease import ADDRESS
 from moorings_core.cli import group
-from moorings_core.operations.keys.rekey import SERVER_LEASES, RekeyTimeout
+from moorings_core.clusters.keys.rekey import SERVER_LEASES, RekeyTimeout
+from moorings_core.kubernetes.api.identity_lease import ADDRESS
+from moorings_core.kubernetes.store import store_choice as server_store
+from moorings_core.kubernetes.store.active_store import ActiveStore
+from moorings_core.kubernetes.store.memory import MemoryStore
+from moorings_core.kubernetes.store.sqlite import SqliteStore
+from moorings_core.kubernetes.store.swap import SwappableStore
+from moorings_core.kubernetes.store.verification import BadCopy
 from moorings_core.ports.cluster import StoreConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.store import PutRecord
-from moorings_core.server import store_choice as server_store
-from moorings_core.store.active_store import ActiveStore
-from moorings_core.store.memory import MemoryStore
-from moorings_core.store.sqlite import SqliteStore
-from moorings_core.store.swap import SwappableStore
-from moorings_core.store.verification import BadCopy
 from tests.support.server_data import make_data
 
 

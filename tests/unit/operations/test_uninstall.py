@@ -2,13 +2,13 @@
 
 import pytest
 
+from moorings_core.clusters.install import networkd, systemd_units
+from moorings_core.clusters.install.install_checks import InstallRefused
+from moorings_core.clusters.keys.certificates import prepare_pki
+from moorings_core.clusters.uninstall import files, installed
+from moorings_core.clusters.uninstall.stages import NotRemoved, Uninstallation
 from moorings_core.config import installation, load_text
 from moorings_core.config.installation import Flags
-from moorings_core.operations.install import networkd, systemd_units
-from moorings_core.operations.install.install_checks import InstallRefused
-from moorings_core.operations.uninstall import files, installed
-from moorings_core.operations.uninstall.stages import NotRemoved, Uninstallation
-from moorings_core.server.certificates import prepare_pki
 
 
 @pytest.fixture

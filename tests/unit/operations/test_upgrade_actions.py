@@ -2,13 +2,13 @@
 
 import pytest
 
+from moorings_core.base.component_helpers.volume_marks import MOVED_FROM
+from moorings_core.base.release import VERSION
 from moorings_core.client.resources import CONFIG_MAPS, NODES
-from moorings_core.component_helpers.volume_marks import MOVED_FROM
+from moorings_core.clusters.upgrades.upgrade_actions import Usage, required_actions
+from moorings_core.clusters.upgrades.upgrade_plan import upgrade_plan
 from moorings_core.config import cluster_map, load_text
-from moorings_core.operations.status.upgrade_actions import Usage, required_actions
-from moorings_core.operations.status.upgrade_plan import upgrade_plan
 from moorings_core.ports.network import EGRESS_ADDRESSES
-from moorings_core.release import VERSION
 from moorings_testing import node, service
 
 PLAIN = "network: {backend: routed}\n"

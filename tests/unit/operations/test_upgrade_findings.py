@@ -2,12 +2,12 @@
 
 import json
 
-from moorings_core.api.identity_lease import ADDRESS, STATUS
-from moorings_core.operations.status import upgrade_findings as findings
+from moorings_core.base.release import VERSION
+from moorings_core.clusters.upgrades import upgrade_findings as findings
+from moorings_core.kubernetes.api.identity_lease import ADDRESS, STATUS
 from moorings_core.ports import network
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import FOLLOWS_SWAPS
-from moorings_core.release import VERSION
 from moorings_testing import builders
 
 

@@ -2,12 +2,12 @@
 
 import pytest
 
-from moorings_core.operations.status.upgrade_actions import required_actions
-from moorings_core.operations.status.upgrade_plan import _usage
-from moorings_core.operations.status.upgrade_policies import PolicyUsage
+from moorings_core.base.release import THIRD_VERSION, VERSION
+from moorings_core.clusters.upgrades.upgrade_actions import required_actions
+from moorings_core.clusters.upgrades.upgrade_plan import _usage
+from moorings_core.clusters.upgrades.upgrade_policies import PolicyUsage
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.gateway import NAMESPACE, SERVED_PORTS
-from moorings_core.release import THIRD_VERSION, VERSION
 from moorings_testing.api import in_memory_api
 from tests.support.policy_objects import ALL, cluster_policy, rule, tcp
 

@@ -4,16 +4,16 @@ from datetime import UTC, datetime
 
 import pytest
 
-from moorings_core.kubelet.token_manager import TokenManager
-from moorings_core.pki import ca_rotation, file_set
-from moorings_core.pki.authority import Authority
-from moorings_core.pki.encryption_keys import Keyring
-from moorings_core.pki.jwt_keys import InvalidToken, TokenSigner
-from moorings_core.pki.kubeconfig import embedded_certificate
-from moorings_core.pki.renewal import is_issued_by
+from moorings_core.base.pki import ca_rotation, file_set
+from moorings_core.base.pki.authority import Authority
+from moorings_core.base.pki.encryption_keys import Keyring
+from moorings_core.base.pki.jwt_keys import InvalidToken, TokenSigner
+from moorings_core.base.pki.kubeconfig import embedded_certificate
+from moorings_core.base.pki.renewal import is_issued_by
+from moorings_core.clusters.keys.ca_rotation_follower import files_for
+from moorings_core.clusters.keys.certificates import prepare_pki
+from moorings_core.kubernetes.kubelet.token_manager import TokenManager
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.server.ca_rotation_follower import files_for
-from moorings_core.server.certificates import prepare_pki
 
 NOW = datetime.now(UTC)
 

@@ -8,9 +8,9 @@ import time
 import pytest
 import yaml
 
-from moorings_core.pki.authority import Authority
-from moorings_core.pki.jwt_keys import InvalidToken, TokenSigner
-from moorings_core.pki.kubeconfig import kubeconfig
+from moorings_core.base.pki.authority import Authority
+from moorings_core.base.pki.jwt_keys import InvalidToken, TokenSigner
+from moorings_core.base.pki.kubeconfig import kubeconfig
 
 
 async def handshake(tmp_path, authority: Authority, client_authority: Authority) -> dict:

@@ -10,13 +10,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 from tests.support.old_certificates import aged
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
+from moorings_core.base.pki import file_set, renewal
+from moorings_core.base.pki.authority import Authority, Certificate
+from moorings_core.base.pki.node_credentials import NodeCredentials
+from moorings_core.base.pki.validity import validity
 from moorings_core.client.resources import CERTIFICATE_SIGNING_REQUESTS
-from moorings_core.controllers.node_certificate_renewal import NodeCertificateRenewal
-from moorings_core.pki import file_set, renewal
-from moorings_core.pki.authority import Authority, Certificate
-from moorings_core.pki.node_credentials import NodeCredentials
-from moorings_core.pki.validity import validity
+from moorings_core.kubernetes.controllers.node_certificate_renewal import NodeCertificateRenewal
 from moorings_testing import until
 
 AUTHORITY, OTHER = Authority.create("test"), Authority.create("test")

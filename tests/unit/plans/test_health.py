@@ -6,10 +6,10 @@ from datetime import UTC, datetime
 import pytest
 from tests.unit.swaps.world import swap_world
 
+from moorings_core.base.component_helpers.workload_health import Baseline, probe_seconds
 from moorings_core.client import health
 from moorings_core.client.resources import DEPLOYMENTS, ENDPOINT_SLICES, PERSISTENT_VOLUME_CLAIMS, PODS, SERVICES
 from moorings_core.client.rollout_health import RolloutHealth
-from moorings_core.component_helpers.workload_health import Baseline, probe_seconds
 from moorings_core.health.snapshot import Snapshot
 from moorings_core.health.swap_findings import failed_swaps
 from moorings_core.ports.losses import Waiver

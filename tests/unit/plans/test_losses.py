@@ -3,16 +3,16 @@
 import pytest
 from tests.unit.swaps.world import swap_world
 
-from moorings_core.api.apiextensions import backend_swap_crd
-from moorings_core.api.apiextensions.own_definitions import upgrade_definitions
 from moorings_core.client.resources import BACKEND_SWAPS, CUSTOM_RESOURCE_DEFINITIONS, EVENTS
+from moorings_core.clusters.apply.setting_losses import restart_losses, setting_losses
 from moorings_core.config import load_text
 from moorings_core.config.diff import changed_fields
-from moorings_core.operations.apply.setting_losses import restart_losses, setting_losses
-from moorings_core.operations.swap_planning import plan_swap
+from moorings_core.kubernetes.api.apiextensions.own_definitions import upgrade_definitions
 from moorings_core.ports import dns
 from moorings_core.ports.losses import Waiver
+from moorings_core.swaps.api import backend_swap_crd
 from moorings_core.swaps.requests import SwapRefused, run_swap
+from moorings_core.swaps.swap_planning import plan_swap
 from moorings_testing import pod, service
 
 NETWORKING = "networking.k8s.io/v1"

@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_core.operations.clusters.infrastructure_steps import access_steps
+from moorings_core.clusters.lifecycle.infrastructure_steps import access_steps
 
 
 @pytest.mark.parametrize(

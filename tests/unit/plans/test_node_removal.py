@@ -1,4 +1,4 @@
-from moorings_core.component_helpers.node_removal import ZONE, Placement
+from moorings_core.base.component_helpers.node_removal import ZONE, Placement
 from moorings_core.ports.losses import Waiver
 from moorings_testing import claim, node, pod, volume
 

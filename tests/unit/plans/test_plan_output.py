@@ -4,11 +4,11 @@ from dataclasses import replace
 
 import pytest
 
+from moorings_core.base.terminal import plan_review
+from moorings_core.base.terminal.plan_output import plan_text
+from moorings_core.base.terminal.plan_review import Review
+from moorings_core.base.terminal.plans import Method, Plan, PlanRefused, PlanStep
 from moorings_core.ports.losses import Loss, LossKind, ObjectName, Waiver
-from moorings_core.terminal import plan_review
-from moorings_core.terminal.plan_output import plan_text
-from moorings_core.terminal.plan_review import Review
-from moorings_core.terminal.plans import Method, Plan, PlanRefused, PlanStep
 
 ADDRESSES = Loss(LossKind.ADDRESS, "the addresses of", [ObjectName("Service", "default", name) for name in ("shop", "db")])
 DATA = Loss(LossKind.DATA, "the data of", [ObjectName("PersistentVolumeClaim", "a", "b")], waiver=Waiver.ALLOW_DATA_LOSS)

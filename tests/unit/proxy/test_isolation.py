@@ -6,9 +6,9 @@ from unittest.mock import AsyncMock
 
 import pytest
 
+from moorings_core.base.component_helpers.source_ranges import ANNOTATION
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import ENDPOINT_SLICES, EVENTS, SERVICES
-from moorings_core.component_helpers.source_ranges import ANNOTATION
 from moorings_core.kernel.nftables import wire
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext

@@ -3,15 +3,15 @@
 import io
 import json
 
-from moorings_core.api.bootstrap import storage_objects
-from moorings_core.api.cache.watch_cache import put_record, store_key
+from moorings_core.base.pki.encryption_keys import Keyring
 from moorings_core.client import resources
-from moorings_core.operations.recovery.archive import Archive
-from moorings_core.pki.encryption_keys import Keyring
+from moorings_core.clusters.recovery.archive import Archive
+from moorings_core.kubernetes.api.bootstrap import storage_objects
+from moorings_core.kubernetes.api.cache.watch_cache import put_record, store_key
+from moorings_core.kubernetes.store import backup
+from moorings_core.kubernetes.store.encryption import EncryptedStore
+from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.objects import Resource, key_of
-from moorings_core.store import backup
-from moorings_core.store.encryption import EncryptedStore
-from moorings_core.store.memory import MemoryStore
 from moorings_core.swaps.choice import config_of
 from moorings_testing import builders
 from tests.support.pods import claim_volumes

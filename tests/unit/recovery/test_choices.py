@@ -4,12 +4,12 @@ from dataclasses import replace
 
 import pytest
 
-from moorings_core.operations.clusters.errors import Refused
-from moorings_core.operations.recovery import sources, stored_volumes
-from moorings_core.operations.recovery.journal import WaitingClaim
-from moorings_core.operations.recovery.repository import ClusterBackup, expired
-from moorings_core.operations.recovery.surviving import FoundVolume, silent_drivers
-from moorings_core.operations.recovery.volume_choice import StoredVolume, Survivors, choose
+from moorings_core.clusters.lifecycle.errors import Refused
+from moorings_core.clusters.recovery import sources, stored_volumes
+from moorings_core.clusters.recovery.journal import WaitingClaim
+from moorings_core.clusters.recovery.repository import ClusterBackup, expired
+from moorings_core.clusters.recovery.surviving import FoundVolume, silent_drivers
+from moorings_core.clusters.recovery.volume_choice import StoredVolume, Survivors, choose
 from moorings_core.ports.objects import Key, name_of
 
 from .backups import CREATED, bound, named

@@ -4,21 +4,21 @@ import gzip
 
 import pytest
 
+from moorings_core.base.component_helpers import volume_marks
+from moorings_core.base.component_helpers.storage_class import is_default
+from moorings_core.base.component_helpers.volume_marks import awaits_data
 from moorings_core.client import resources
 from moorings_core.client.resources import CONFIG_MAPS, NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES
-from moorings_core.component_helpers import volume_marks
-from moorings_core.component_helpers.storage_class import is_default
-from moorings_core.component_helpers.volume_marks import awaits_data
-from moorings_core.operations.clusters.errors import Refused
-from moorings_core.operations.clusters.hosts import Target
-from moorings_core.operations.recovery.archive import Archive
-from moorings_core.operations.recovery.backup import claim_sets
-from moorings_core.operations.recovery.journal import Journal
-from moorings_core.operations.recovery.nodes import Fates
-from moorings_core.operations.recovery.original import copy_step, lineage_of, mark_as_copy
-from moorings_core.operations.recovery.restore import continuation
-from moorings_core.operations.recovery.rewrite import rewrite
-from moorings_core.operations.recovery.surviving import Mount
+from moorings_core.clusters.lifecycle.errors import Refused
+from moorings_core.clusters.lifecycle.hosts import Target
+from moorings_core.clusters.recovery.archive import Archive
+from moorings_core.clusters.recovery.backup import claim_sets
+from moorings_core.clusters.recovery.journal import Journal
+from moorings_core.clusters.recovery.nodes import Fates
+from moorings_core.clusters.recovery.original import copy_step, lineage_of, mark_as_copy
+from moorings_core.clusters.recovery.restore import continuation
+from moorings_core.clusters.recovery.rewrite import rewrite
+from moorings_core.clusters.recovery.surviving import Mount
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import annotations_of, name_of, uid_of
 from moorings_core.swaps.choice import config_of

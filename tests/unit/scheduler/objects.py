@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from random import Random
 
+from moorings_core.kubernetes.scheduler.default_preemption.disruption_budgets import DisruptionBudgets
+from moorings_core.kubernetes.scheduler.default_preemption.victim_selection import PreemptionPlan, plan_preemption
+from moorings_core.kubernetes.scheduler.default_preemption.victims import NOT_STARTED, VictimSearch
+from moorings_core.kubernetes.scheduler.placement.equivalence_cache import CachedFilterResults, EquivalenceCache
+from moorings_core.kubernetes.scheduler.placement.equivalence_class import equivalence_class
+from moorings_core.kubernetes.scheduler.placement.inter_pod_affinity import InterPodAffinity
+from moorings_core.kubernetes.scheduler.placement.schedule_one import ScheduleResult, schedule_pod
+from moorings_core.kubernetes.scheduler.state.affinity_terms import affinity_terms
+from moorings_core.kubernetes.scheduler.state.node_info import NodeInfoTable
+from moorings_core.kubernetes.scheduler.state.pod_info import PodInfo
 from moorings_core.ports.objects import Object, key_of
-from moorings_core.scheduler.default_preemption.disruption_budgets import DisruptionBudgets
-from moorings_core.scheduler.default_preemption.victim_selection import PreemptionPlan, plan_preemption
-from moorings_core.scheduler.default_preemption.victims import NOT_STARTED, VictimSearch
-from moorings_core.scheduler.placement.equivalence_cache import CachedFilterResults, EquivalenceCache
-from moorings_core.scheduler.placement.equivalence_class import equivalence_class
-from moorings_core.scheduler.placement.inter_pod_affinity import InterPodAffinity
-from moorings_core.scheduler.placement.schedule_one import ScheduleResult, schedule_pod
-from moorings_core.scheduler.state.affinity_terms import affinity_terms
-from moorings_core.scheduler.state.node_info import NodeInfoTable
-from moorings_core.scheduler.state.pod_info import PodInfo
 from moorings_testing import builders
 
 

@@ -8,11 +8,11 @@ from __future__ import annotations
 import math
 from collections import Counter
 
-from moorings_core.component_helpers.host_ports import collides, host_ports
-from moorings_core.component_helpers.node_affinity import is_selected, matches_term
-from moorings_core.component_helpers.tolerations import Tolerations
-from moorings_core.scheduler.state.pod_resources import amounts
-from moorings_core.scheme.selectors import from_label_selector
+from moorings_core.base.component_helpers.host_ports import collides, host_ports
+from moorings_core.base.component_helpers.node_affinity import is_selected, matches_term
+from moorings_core.base.component_helpers.tolerations import Tolerations
+from moorings_core.base.scheme.selectors import from_label_selector
+from moorings_core.kubernetes.scheduler.state.pod_resources import amounts
 
 REQUIRED, PREFERRED = "requiredDuringSchedulingIgnoredDuringExecution", "preferredDuringSchedulingIgnoredDuringExecution"
 HOSTNAME, ZONE, MB = "kubernetes.io/hostname", "topology.kubernetes.io/zone", 1 << 20

@@ -5,11 +5,11 @@ from random import Random
 import pytest
 
 from moorings_core.client import resources as r
+from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
+from moorings_core.kubernetes.scheduler.placement import node_ranking
+from moorings_core.kubernetes.scheduler.profiles.profile import DEFAULT_PROFILE
+from moorings_core.kubernetes.scheduler.volumes.volume_binding import BOUND, claims_of
 from moorings_core.ports.objects import Key
-from moorings_core.scheduler.offline import OfflineScheduler
-from moorings_core.scheduler.placement import node_ranking
-from moorings_core.scheduler.profiles.profile import DEFAULT_PROFILE
-from moorings_core.scheduler.volumes.volume_binding import BOUND, claims_of
 
 from .objects import node, pod
 from .test_volume_filter import LATE, ZONE, near, using

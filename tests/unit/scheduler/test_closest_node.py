@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_core.scheduler.placement.closest_node import closest_node
+from moorings_core.kubernetes.scheduler.placement.closest_node import closest_node
 
 from .objects import World, node, pod
 from .test_extenders import event

@@ -6,9 +6,9 @@ import pytest
 
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.config import ConfigError, load_text
-from moorings_core.scheduler.configuration import configuration
-from moorings_core.scheduler.offline import OfflineScheduler
-from moorings_core.scheduler.profiles.profile import DEFAULT_WEIGHTS
+from moorings_core.kubernetes.scheduler.configuration import configuration
+from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
+from moorings_core.kubernetes.scheduler.profiles.profile import DEFAULT_WEIGHTS
 
 from .objects import node, pod
 

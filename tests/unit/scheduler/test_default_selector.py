@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pytest
 
+from moorings_core.base.limits import LARGE_CACHED_BYTES
 from moorings_core.client.large_objects import run_in_worker_thread
 from moorings_core.client.resources import PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, SERVICES, STATEFUL_SETS
-from moorings_core.limits import LARGE_CACHED_BYTES
+from moorings_core.kubernetes.scheduler.cycles import scheduling_cycle
+from moorings_core.kubernetes.scheduler.state.default_selector import DefaultSelector, ServiceSelectors
+from moorings_core.kubernetes.scheduler.state.label_index import MAX_COMPARED_LABELS
 from moorings_core.ports.objects import Resource
-from moorings_core.scheduler.cycles import scheduling_cycle
-from moorings_core.scheduler.state.default_selector import DefaultSelector, ServiceSelectors
-from moorings_core.scheduler.state.label_index import MAX_COMPARED_LABELS
 
 from .objects import pod
 from .test_preemption_executor import scheduling

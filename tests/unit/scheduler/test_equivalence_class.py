@@ -2,8 +2,8 @@
 
 import pytest
 
+from moorings_core.kubernetes.scheduler.placement.equivalence_class import equivalence_class
 from moorings_core.ports.objects import Key
-from moorings_core.scheduler.placement.equivalence_class import equivalence_class
 
 from .objects import pod
 

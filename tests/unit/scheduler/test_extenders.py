@@ -9,12 +9,12 @@ from contextlib import asynccontextmanager, closing, suppress
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
+from moorings_core.base.pki.authority import Authority
 from moorings_core.client.resources import EVENTS, PODS
-from moorings_core.pki.authority import Authority
-from moorings_core.scheduler import extender_cycle
-from moorings_core.scheduler.configuration import configuration
-from moorings_core.scheduler.scheduler import Scheduler
+from moorings_core.kubernetes.scheduler import extender_cycle
+from moorings_core.kubernetes.scheduler.configuration import configuration
+from moorings_core.kubernetes.scheduler.scheduler import Scheduler
 from moorings_testing import until
 
 from .test_preemption_executor import scheduling

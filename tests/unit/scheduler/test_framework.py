@@ -8,13 +8,13 @@ import numpy as np
 import pytest
 
 from moorings_core.client.resources import CONFIG_MAPS, NODES, PODS
+from moorings_core.kubernetes.scheduler import components
+from moorings_core.kubernetes.scheduler.framework import CycleState, Plugin, PostFilterResult, Rejected, Rejection
+from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
+from moorings_core.kubernetes.scheduler.profiles.profile import DEFAULT_PROFILE
+from moorings_core.kubernetes.scheduler.profiles.scoring_strategies import most_allocated
 from moorings_core.ports.client import Create, Delete
 from moorings_core.ports.objects import Key, key_of
-from moorings_core.scheduler import components
-from moorings_core.scheduler.framework import CycleState, Plugin, PostFilterResult, Rejected, Rejection
-from moorings_core.scheduler.offline import OfflineScheduler
-from moorings_core.scheduler.profiles.profile import DEFAULT_PROFILE
-from moorings_core.scheduler.profiles.scoring_strategies import most_allocated
 from moorings_testing import until
 
 from .objects import node, pod

@@ -9,6 +9,7 @@ from random import Random
 
 import pytest
 
+from moorings_core.base.component_helpers.pod_group import INITIALLY_SCHEDULED
 from moorings_core.client.resources import (
     CONFIG_MAPS,
     DEVICE_CLASSES,
@@ -20,13 +21,12 @@ from moorings_core.client.resources import (
     RESOURCE_CLAIMS,
     RESOURCE_SLICES,
 )
-from moorings_core.component_helpers.pod_group import INITIALLY_SCHEDULED
+from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
+from moorings_core.kubernetes.scheduler.scheduler import Scheduler
 from moorings_core.ports.client import Create
 from moorings_core.ports.cluster import ClusterConfig, ServerConfig
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Key, condition_of
-from moorings_core.scheduler.offline import OfflineScheduler
-from moorings_core.scheduler.scheduler import Scheduler
 from moorings_testing import in_memory_api, until
 
 from . import test_extenders, test_preemption_executor
@@ -344,7 +344,7 @@ async def test_a_node_that_an_extender_rejects_is_no_room_for_a_gang(monkeypatch
 
 @pytest.mark.parametrize("seed", range(3))
 async def test_after_changes_in_every_pause_no_room_is_lost_or_given_twice(cluster, monkeypatch, caplog, seed):
-    monkeypatch.setattr("moorings_core.scheduler.gang_scheduling.gangs.SLICE_SECONDS", -1)
+    monkeypatch.setattr("moorings_core.kubernetes.scheduler.gang_scheduling.gangs.SLICE_SECONDS", -1)
     await cluster.nodes(4, "3")
     random, alive = Random(seed), []
     for name in CLASSES:

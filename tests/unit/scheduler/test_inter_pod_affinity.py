@@ -6,10 +6,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.client.resources import NAMESPACES
+from moorings_core.kubernetes.scheduler.placement.inter_pod_affinity import (
+    AFFINITY_MISMATCH,
+    ANTI_AFFINITY_MISMATCH,
+    EXISTING_ANTI_AFFINITY_MISMATCH,
+)
 from moorings_core.ports.objects import Key
-from moorings_core.scheduler.placement.inter_pod_affinity import AFFINITY_MISMATCH, ANTI_AFFINITY_MISMATCH, EXISTING_ANTI_AFFINITY_MISMATCH
 from tests.support.examples import examples
 
 from .objects import World, node, pod

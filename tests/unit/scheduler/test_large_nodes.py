@@ -2,13 +2,13 @@
 
 from random import Random
 
+from moorings_core.kubernetes.scheduler.cycles import scheduling_cycle
+from moorings_core.kubernetes.scheduler.cycles.scheduling_cycle import SchedulingCycle
+from moorings_core.kubernetes.scheduler.default_preemption.preemption import PreemptionEvaluator
+from moorings_core.kubernetes.scheduler.placement.equivalence_cache import CachedFilterResults
+from moorings_core.kubernetes.scheduler.scheduler_cache import SchedulerCache
+from moorings_core.kubernetes.scheduler.scheduling_queue import QueuedPodInfo
 from moorings_core.ports.objects import Key
-from moorings_core.scheduler.cycles import scheduling_cycle
-from moorings_core.scheduler.cycles.scheduling_cycle import SchedulingCycle
-from moorings_core.scheduler.default_preemption.preemption import PreemptionEvaluator
-from moorings_core.scheduler.placement.equivalence_cache import CachedFilterResults
-from moorings_core.scheduler.scheduler_cache import SchedulerCache
-from moorings_core.scheduler.scheduling_queue import QueuedPodInfo
 
 from .objects import node, pod
 

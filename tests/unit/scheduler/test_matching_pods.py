@@ -1,6 +1,6 @@
 """Counts of matching pods: right for every selector, and kept for a limited number of them."""
 
-from moorings_core.scheduler.state.matching_pods import MAX_SELECTORS
+from moorings_core.kubernetes.scheduler.state.matching_pods import MAX_SELECTORS
 
 from .objects import World, node, pod
 

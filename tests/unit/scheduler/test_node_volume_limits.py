@@ -6,15 +6,15 @@ from random import Random
 
 import pytest
 
+from moorings_core.kubernetes.scheduler.placement.equivalence_class import equivalence_class
+from moorings_core.kubernetes.scheduler.placement.schedule_one import schedule_pod
+from moorings_core.kubernetes.scheduler.state.node_info import NodeInfoTable
+from moorings_core.kubernetes.scheduler.state.pod_info import PodInfo
+from moorings_core.kubernetes.scheduler.state.pod_resources import pod_resources
+from moorings_core.kubernetes.scheduler.volumes.available_volumes import MatchingVolumes
+from moorings_core.kubernetes.scheduler.volumes.node_volume_limits import TOO_MANY, NodeView, filter_node, volumes_of, wanted_by
+from moorings_core.kubernetes.scheduler.volumes.volume_binding import IN_USE, VolumeView, claim_names, claims_of
 from moorings_core.ports.objects import Key
-from moorings_core.scheduler.placement.equivalence_class import equivalence_class
-from moorings_core.scheduler.placement.schedule_one import schedule_pod
-from moorings_core.scheduler.state.node_info import NodeInfoTable
-from moorings_core.scheduler.state.pod_info import PodInfo
-from moorings_core.scheduler.state.pod_resources import pod_resources
-from moorings_core.scheduler.volumes.available_volumes import MatchingVolumes
-from moorings_core.scheduler.volumes.node_volume_limits import TOO_MANY, NodeView, filter_node, volumes_of, wanted_by
-from moorings_core.scheduler.volumes.volume_binding import IN_USE, VolumeView, claim_names, claims_of
 
 from .objects import World, node, pod
 

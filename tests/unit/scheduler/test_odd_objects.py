@@ -6,9 +6,9 @@ import asyncio
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.client.resources import NODES, PODS
-from moorings_core.scheduler.scheduler import Scheduler
+from moorings_core.kubernetes.scheduler.scheduler import Scheduler
 from moorings_testing import builders
 from tests.support.odd_objects import OddObjects
 

@@ -1,6 +1,6 @@
 """Effective resources of a pod, also during an in-place resize."""
 
-from moorings_core.scheduler.state.pod_resources import allocated_resources, pod_resources
+from moorings_core.kubernetes.scheduler.state.pod_resources import allocated_resources, pod_resources
 from moorings_testing import builders
 
 SMALL, GREAT = {"cpu": "100m", "memory": "64Mi"}, {"cpu": "300m", "memory": "32Mi"}

@@ -8,13 +8,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from moorings_core.kubernetes.scheduler.default_preemption.disruption_budgets import DisruptionBudgets
+from moorings_core.kubernetes.scheduler.default_preemption.victim_selection import is_preempted
+from moorings_core.kubernetes.scheduler.placement.schedule_one import NO_PREEMPTION_VICTIMS
+from moorings_core.kubernetes.scheduler.state.pod_info import PodInfo
+from moorings_core.kubernetes.scheduler.state.pod_resources import pod_resources
+from moorings_core.kubernetes.scheduler.volumes.volume_binding import IN_USE
 from moorings_core.ports.objects import Key
-from moorings_core.scheduler.default_preemption.disruption_budgets import DisruptionBudgets
-from moorings_core.scheduler.default_preemption.victim_selection import is_preempted
-from moorings_core.scheduler.placement.schedule_one import NO_PREEMPTION_VICTIMS
-from moorings_core.scheduler.state.pod_info import PodInfo
-from moorings_core.scheduler.state.pod_resources import pod_resources
-from moorings_core.scheduler.volumes.volume_binding import IN_USE
 from tests.support.examples import examples
 
 from .objects import World, node, pod

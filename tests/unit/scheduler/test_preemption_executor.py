@@ -5,10 +5,10 @@ from __future__ import annotations
 import asyncio
 from contextlib import asynccontextmanager
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.client.resources import EVENTS, NODES, POD_DISRUPTION_BUDGETS, PODS, PRIORITY_CLASSES
+from moorings_core.kubernetes.scheduler.scheduler import Scheduler
 from moorings_core.ports.objects import Key
-from moorings_core.scheduler.scheduler import Scheduler
 from moorings_testing import builders, until
 
 from .objects import node

@@ -14,15 +14,15 @@ from random import Random
 import pytest
 
 from moorings_core.client.resources import NODES, PODS, SERVICES
+from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
+from moorings_core.kubernetes.scheduler.placement import equivalence_cache, node_ranking
+from moorings_core.kubernetes.scheduler.placement.closest_node import closest_node
+from moorings_core.kubernetes.scheduler.placement.schedule_one import schedule_pod
+from moorings_core.kubernetes.scheduler.placement.unschedulable_classes import NodeStatuses
+from moorings_core.kubernetes.scheduler.profiles.profile import DEFAULT_PROFILE, DEFAULT_WEIGHTS
+from moorings_core.kubernetes.scheduler.profiles.scoring_strategies import least_allocated, most_allocated, requested_to_capacity_ratio
+from moorings_core.kubernetes.scheduler.state import position_changes
 from moorings_core.ports.objects import key_of
-from moorings_core.scheduler.offline import OfflineScheduler
-from moorings_core.scheduler.placement import equivalence_cache, node_ranking
-from moorings_core.scheduler.placement.closest_node import closest_node
-from moorings_core.scheduler.placement.schedule_one import schedule_pod
-from moorings_core.scheduler.placement.unschedulable_classes import NodeStatuses
-from moorings_core.scheduler.profiles.profile import DEFAULT_PROFILE, DEFAULT_WEIGHTS
-from moorings_core.scheduler.profiles.scoring_strategies import least_allocated, most_allocated, requested_to_capacity_ratio
-from moorings_core.scheduler.state import position_changes
 
 from . import reference
 from .objects import node, pod

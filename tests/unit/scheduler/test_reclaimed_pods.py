@@ -2,10 +2,10 @@
 
 import pytest
 
+from moorings_core.base.component_helpers.reclaimed import MILLICPU, PODS
 from moorings_core.client.resources import CSI_NODES, NODES, PERSISTENT_VOLUME_CLAIMS, STORAGE_CLASSES
-from moorings_core.component_helpers.reclaimed import MILLICPU, PODS
-from moorings_core.scheduler.offline import OfflineScheduler
-from moorings_core.scheduler.volumes.reclaimed_pods import ATTACH_LIMITED
+from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
+from moorings_core.kubernetes.scheduler.volumes.reclaimed_pods import ATTACH_LIMITED
 
 from .objects import node, pod
 from .test_volume_filter import LATE, WANTED, using

@@ -1,7 +1,7 @@
 """The queue: priority, then age; back-off; the parked wait for the world to change."""
 
+from moorings_core.kubernetes.scheduler.scheduling_queue import EARLY_SECONDS, FLUSH_AFTER, MAX_EARLY, SchedulingQueue
 from moorings_core.ports.objects import Key
-from moorings_core.scheduler.scheduling_queue import EARLY_SECONDS, FLUSH_AFTER, MAX_EARLY, SchedulingQueue
 
 from .objects import pod
 

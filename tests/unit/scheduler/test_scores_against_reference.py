@@ -8,11 +8,11 @@ import numpy as np
 from hypothesis import given
 from hypothesis import strategies as st
 
+from moorings_core.kubernetes.scheduler.placement.equivalence_class import equivalence_class
+from moorings_core.kubernetes.scheduler.placement.node_filters import filter_node
+from moorings_core.kubernetes.scheduler.placement.schedule_one import score_nodes
+from moorings_core.kubernetes.scheduler.placement.topology_spread import Eligibility
 from moorings_core.ports.objects import Key
-from moorings_core.scheduler.placement.equivalence_class import equivalence_class
-from moorings_core.scheduler.placement.node_filters import filter_node
-from moorings_core.scheduler.placement.schedule_one import score_nodes
-from moorings_core.scheduler.placement.topology_spread import Eligibility
 from tests.support.examples import examples
 
 from .objects import World, node, pod

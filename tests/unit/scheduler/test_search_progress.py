@@ -5,10 +5,10 @@ from itertools import count
 import pytest
 
 from moorings_core.client.resources import NODES, POD_DISRUPTION_BUDGETS, PODS
+from moorings_core.kubernetes.scheduler.default_preemption.search_progress import TURN
+from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
+from moorings_core.kubernetes.scheduler.scheduling_queue import QueuedPodInfo
 from moorings_core.ports.objects import key_of
-from moorings_core.scheduler.default_preemption.search_progress import TURN
-from moorings_core.scheduler.offline import OfflineScheduler
-from moorings_core.scheduler.scheduling_queue import QueuedPodInfo
 from tests.bench.bench_scheduler import APP, ZONE, node, pod
 
 SIZE = 300

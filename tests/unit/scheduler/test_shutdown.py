@@ -5,8 +5,8 @@ from typing import cast
 
 import pytest
 
+from moorings_core.kubernetes.scheduler.scheduler import Scheduler
 from moorings_core.ports.client import Client
-from moorings_core.scheduler.scheduler import Scheduler
 
 
 @pytest.mark.parametrize("turns", range(5))

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from moorings_core.scheduler.state.node_info import NodeInfoTable
-from moorings_core.scheduler.state.node_selector_masks import labels_mask
-from moorings_core.scheduler.volumes.available_volumes import AvailableVolumes
-from moorings_core.scheduler.volumes.node_volume_limits import NodeView
-from moorings_core.scheduler.volumes.volume_binding import (
+from moorings_core.kubernetes.scheduler.state.node_info import NodeInfoTable
+from moorings_core.kubernetes.scheduler.state.node_selector_masks import labels_mask
+from moorings_core.kubernetes.scheduler.volumes.available_volumes import AvailableVolumes
+from moorings_core.kubernetes.scheduler.volumes.node_volume_limits import NodeView
+from moorings_core.kubernetes.scheduler.volumes.volume_binding import (
     NO_VOLUME,
     UNBOUND_IMMEDIATE,
     Unschedulable,
@@ -17,7 +17,7 @@ from moorings_core.scheduler.volumes.volume_binding import (
     filter_node,
     writes_before_binding,
 )
-from moorings_core.scheduler.volumes.volume_filter import VolumeFilter
+from moorings_core.kubernetes.scheduler.volumes.volume_filter import VolumeFilter
 
 from .objects import node, pod
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_core.scheduler.placement.topology_spread import Eligibility, constraints_of, soft_score
+from moorings_core.kubernetes.scheduler.placement.topology_spread import Eligibility, constraints_of, soft_score
 
 from .objects import World, node, pod
 

@@ -5,9 +5,9 @@ from random import Random
 import pytest
 
 from moorings_core.client.resources import CSI_NODES, NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES
-from moorings_core.scheduler.offline import OfflineScheduler
-from moorings_core.scheduler.profiles.profile import DEFAULT_PROFILE
-from moorings_core.scheduler.volumes.volume_binding import BOUND, claims_of
+from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
+from moorings_core.kubernetes.scheduler.profiles.profile import DEFAULT_PROFILE
+from moorings_core.kubernetes.scheduler.volumes.volume_binding import BOUND, claims_of
 from moorings_testing import until
 
 from .objects import node, pod

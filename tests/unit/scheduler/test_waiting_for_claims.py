@@ -1,7 +1,7 @@
 """Pods that wait for their claims, and what ends the wait."""
 
+from moorings_core.kubernetes.scheduler.volumes.waiting_for_claims import PodsWaitingForBinding, PodsWaitingForClaims
 from moorings_core.ports.objects import Key
-from moorings_core.scheduler.volumes.waiting_for_claims import PodsWaitingForBinding, PodsWaitingForClaims
 
 ONE, TWO, POD, OTHER = Key("d", "one"), Key("d", "two"), Key("d", "pod"), Key("d", "other")
 

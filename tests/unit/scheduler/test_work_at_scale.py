@@ -9,20 +9,20 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core import patience
+from moorings_core.base import patience
+from moorings_core.base.scheme.selectors import from_label_selector
 from moorings_core.client.resources import CSI_DRIVERS, CSI_STORAGE_CAPACITIES, NODES, PERSISTENT_VOLUME_CLAIMS, PODS, STORAGE_CLASSES
+from moorings_core.kubernetes.scheduler.cycles.scheduling_cycle import SchedulingCycle
+from moorings_core.kubernetes.scheduler.default_preemption.preemption import PreemptionEvaluator
+from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
+from moorings_core.kubernetes.scheduler.placement import resource_scores
+from moorings_core.kubernetes.scheduler.placement.node_filters import NODE_AFFINITY_MISMATCH, UNSCHEDULABLE
+from moorings_core.kubernetes.scheduler.profiles.profile import DEFAULT_PROFILE
+from moorings_core.kubernetes.scheduler.scheduling_queue import SchedulingQueue
+from moorings_core.kubernetes.scheduler.state.node_info import NodeInfoTable
+from moorings_core.kubernetes.scheduler.state.pod_info import PodInfo
+from moorings_core.kubernetes.scheduler.state.pod_resources import pod_resources
 from moorings_core.ports.objects import Key, Object
-from moorings_core.scheduler.cycles.scheduling_cycle import SchedulingCycle
-from moorings_core.scheduler.default_preemption.preemption import PreemptionEvaluator
-from moorings_core.scheduler.offline import OfflineScheduler
-from moorings_core.scheduler.placement import resource_scores
-from moorings_core.scheduler.placement.node_filters import NODE_AFFINITY_MISMATCH, UNSCHEDULABLE
-from moorings_core.scheduler.profiles.profile import DEFAULT_PROFILE
-from moorings_core.scheduler.scheduling_queue import SchedulingQueue
-from moorings_core.scheduler.state.node_info import NodeInfoTable
-from moorings_core.scheduler.state.pod_info import PodInfo
-from moorings_core.scheduler.state.pod_resources import pod_resources
-from moorings_core.scheme.selectors import from_label_selector
 from moorings_testing import until
 
 from .objects import World, node, pod

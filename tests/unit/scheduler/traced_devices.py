@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from itertools import combinations
 
+from moorings_core.base.component_helpers.node_affinity import matches_node_selector
 from moorings_core.client.resources import DEVICE_CLASSES, DEVICE_TAINT_RULES, RESOURCE_CLAIMS, RESOURCE_SLICES
-from moorings_core.component_helpers.node_affinity import matches_node_selector
 from moorings_core.ports.objects import Key, key_of
 
 from .dynamic_resources.objects import DRIVER, asking, claim, device, device_class, model, on_label, resource_slice, uses

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections import Counter
 
+from moorings_core.base.component_helpers.node_affinity import matches_node_selector
+from moorings_core.base.scheme.selectors import from_label_selector
 from moorings_core.client import resources as r
-from moorings_core.component_helpers.node_affinity import matches_node_selector
 from moorings_core.ports.objects import Key, key_of
-from moorings_core.scheme.selectors import from_label_selector
 
 from .reference import HOSTNAME, ZONE, labels, name
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import copy
 from typing import Any
 
-from moorings_core.apis import rest
+from moorings_core.base.scheme.kinds import built_in
+from moorings_core.kubernetes.apis import rest
 from moorings_core.ports.objects import Object, Resource
-from moorings_core.scheme.kinds import built_in
 
 REGISTRY = built_in()
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from moorings_core.apis.admissionregistration import cel_expressions
-from moorings_core.apis.admissionregistration.cel_expressions import Scope, type_of
-from moorings_core.apis.validation import validate_create, validate_update
-from moorings_core.cel import type_checker
-from moorings_core.scheme.custom_resources import cel_rule_validation
-from moorings_core.scheme.field_errors import Path
-from moorings_core.scheme.kinds import built_in
+from moorings_core.base.cel import type_checker
+from moorings_core.base.scheme.custom_resources import cel_rule_validation
+from moorings_core.base.scheme.field_errors import Path
+from moorings_core.base.scheme.kinds import built_in
+from moorings_core.kubernetes.apis.admissionregistration import cel_expressions
+from moorings_core.kubernetes.apis.admissionregistration.cel_expressions import Scope, type_of
+from moorings_core.kubernetes.apis.validation import validate_create, validate_update
 
 RULE = {"apiGroups": ["x"], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["y"]}
 

@@ -6,10 +6,10 @@ import datetime
 
 import pytest
 
-from moorings_core.apis.tables import columns_of, rows, table
+from moorings_core.base.scheme.kinds import built_in
+from moorings_core.base.scheme.printer_column import human_duration
+from moorings_core.kubernetes.apis.tables import columns_of, rows, table
 from moorings_core.ports.objects import Resource
-from moorings_core.scheme.kinds import built_in
-from moorings_core.scheme.printer_column import human_duration
 
 from .objects import KINDS, changed, resource
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_core.apis.core.pod.validation.status import validate_status_update as check_status
+from moorings_core.kubernetes.apis.core.pod.validation.status import validate_status_update as check_status
 
 RUNNING, WAITING = {"running": {}}, {"waiting": {"reason": "x"}}
 TAKEN_BACK = "Forbidden: may not be transitioned to non-terminated state"

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
+from moorings_core.base.scheme import conversion
+from moorings_core.base.scheme.conversion import autoscalers, events
 from moorings_core.ports.objects import Resource
-from moorings_core.scheme import conversion
-from moorings_core.scheme.conversion import autoscalers, events
 
 from .module_cache import module
 

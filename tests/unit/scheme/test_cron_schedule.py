@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from moorings_core.apis.batch.cronjob.schedule_validation import complaint, unknown_zone
+from moorings_core.kubernetes.apis.batch.cronjob.schedule_validation import complaint, unknown_zone
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_core.component_helpers import csi_secrets
+from moorings_core.base.component_helpers import csi_secrets
 from moorings_core.ports.objects import Key
 
 CLAIM = {"metadata": {"name": "data", "namespace": "team", "uid": "u1", "annotations": {"example.com/key": "red"}}}

@@ -6,7 +6,7 @@ import copy
 
 import pytest
 
-from moorings_core.apis import rest
+from moorings_core.kubernetes.apis import rest
 
 from .objects import KINDS, changed, defaulted, resource
 

@@ -1,6 +1,6 @@
 """What Secrets get that a client left out."""
 
-from moorings_core.apis import rest
+from moorings_core.kubernetes.apis import rest
 from moorings_core.ports.objects import Resource
 
 SECRETS = Resource("", "v1", "secrets", "Secret", True)

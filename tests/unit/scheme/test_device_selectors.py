@@ -2,8 +2,8 @@
 
 import pytest
 
-from moorings_core.apis.resource.devices import selectors
-from moorings_core.scheme.field_errors import Path
+from moorings_core.base.scheme.field_errors import Path
+from moorings_core.kubernetes.apis.resource.devices import selectors
 
 DOMAIN = "device.attributes['dra.example.com']"
 NESTED = "device.attributes.all(a, device.attributes.all(b, device.attributes.all(c, {}a == b)))"

@@ -4,10 +4,10 @@ import copy
 
 import pytest
 
-from moorings_core.apis import rest
-from moorings_core.apis.core.persistentvolumeclaim.data_source import normalize_data_sources
-from moorings_core.apis.registry import strategy_of
-from moorings_core.scheme.disabled_fields import drop_disabled_fields
+from moorings_core.base.scheme.disabled_fields import drop_disabled_fields
+from moorings_core.kubernetes.apis import rest
+from moorings_core.kubernetes.apis.core.persistentvolumeclaim.data_source import normalize_data_sources
+from moorings_core.kubernetes.apis.registry import strategy_of
 
 from .objects import resource
 

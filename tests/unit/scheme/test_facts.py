@@ -5,10 +5,10 @@ import re
 
 import pytest
 
-from moorings_core.scheme import field_descriptions, protobuf_decoding, protobuf_encoding
-from moorings_core.scheme.discovery import Discovery
-from moorings_core.scheme.kinds import built_in
-from moorings_core.scheme.openapi_v3 import OpenApi
+from moorings_core.base.scheme import field_descriptions, protobuf_decoding, protobuf_encoding
+from moorings_core.base.scheme.discovery import Discovery
+from moorings_core.base.scheme.kinds import built_in
+from moorings_core.base.scheme.openapi_v3 import OpenApi
 
 from .module_cache import module
 

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.values import names
+from moorings_core.base.values import names
 
 TEXTS = st.text("aZ0-_./=\n", max_size=6) | st.builds(str.__mul__, st.just("a"), st.integers(61, 65))
 

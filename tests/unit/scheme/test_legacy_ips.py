@@ -2,8 +2,8 @@
 
 import pytest
 
-from moorings_core.scheme.field_errors import Path
-from moorings_core.scheme.validation import legacy_ips
+from moorings_core.base.scheme.field_errors import Path
+from moorings_core.base.scheme.validation import legacy_ips
 
 
 @pytest.mark.parametrize(

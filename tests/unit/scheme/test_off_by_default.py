@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_core.apis import rest
+from moorings_core.kubernetes.apis import rest
 from moorings_core.ports.objects import Resource
 
 PODS = Resource("", "v1", "pods", "Pod", True)

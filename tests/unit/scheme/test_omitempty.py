@@ -5,8 +5,8 @@ import re
 
 import pytest
 
-from moorings_core.scheme.omitempty import empty_fields_of, fill_empty_fields
-from moorings_core.scheme.schema import is_clean, named, prune
+from moorings_core.base.scheme.omitempty import empty_fields_of, fill_empty_fields
+from moorings_core.base.scheme.schema import is_clean, named, prune
 
 from .module_cache import module
 

@@ -2,9 +2,9 @@
 
 import pytest
 
-from moorings_core.scheme.kinds import built_in
-from moorings_core.scheme.openapi_aggregation import GVK, REFERENCE, OpenApiPart, group_version_part, merge_parts
-from moorings_core.scheme.openapi_v2 import OpenApiV2
+from moorings_core.base.scheme.kinds import built_in
+from moorings_core.base.scheme.openapi_aggregation import GVK, REFERENCE, OpenApiPart, group_version_part, merge_parts
+from moorings_core.base.scheme.openapi_v2 import OpenApiV2
 
 META = "io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta"
 

@@ -2,11 +2,11 @@
 
 import pytest
 
-from moorings_core.apis import rest
-from moorings_core.apis.core.pod.validation.pod_annotations import COST, MIRROR
-from moorings_core.apis.validation import validate_create, validate_status, validate_update
-from moorings_core.apis.warnings import of_status
-from moorings_core.component_helpers.security_profiles import APP_ARMOR, SECCOMP, SECCOMP_POD
+from moorings_core.base.component_helpers.security_profiles import APP_ARMOR, SECCOMP, SECCOMP_POD
+from moorings_core.kubernetes.apis import rest
+from moorings_core.kubernetes.apis.core.pod.validation.pod_annotations import COST, MIRROR
+from moorings_core.kubernetes.apis.validation import validate_create, validate_status, validate_update
+from moorings_core.kubernetes.apis.warnings import of_status
 
 from .objects import POD, changed, defaulted, resource
 

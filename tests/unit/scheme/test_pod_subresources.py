@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from moorings_core.apis.core.pod.subresources import prepare_update
-from moorings_core.apis.core.pod.subresources import validate_subresource_update as validate
-from moorings_core.component_helpers.qos import qos_class
+from moorings_core.base.component_helpers.qos import qos_class
+from moorings_core.kubernetes.apis.core.pod.subresources import prepare_update
+from moorings_core.kubernetes.apis.core.pod.subresources import validate_subresource_update as validate
 from moorings_testing import builders
 
 AMOUNTS = {"requests": {"cpu": "100m", "memory": "64Mi"}, "limits": {"cpu": "200m", "memory": "128Mi"}}

@@ -9,8 +9,8 @@ import re
 
 import pytest
 
-from moorings_core.apis.core.pod.warnings.pod import of_pod, of_template
-from moorings_core.apis.warnings import of_deletion, of_given, of_write
+from moorings_core.kubernetes.apis.core.pod.warnings.pod import of_pod, of_template
+from moorings_core.kubernetes.apis.warnings import of_deletion, of_given, of_write
 
 from .objects import resource
 from .warned_pods import FRACTION, SPECS

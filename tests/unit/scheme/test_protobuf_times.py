@@ -2,8 +2,8 @@
 
 import pytest
 
-from moorings_core.scheme.protobuf_decoding import decode
-from moorings_core.scheme.protobuf_encoding import encode
+from moorings_core.base.scheme.protobuf_decoding import decode
+from moorings_core.base.scheme.protobuf_encoding import encode
 
 
 def lease(when):

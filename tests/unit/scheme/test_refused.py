@@ -10,10 +10,10 @@ from typing import Any
 import pytest
 import yaml
 
-from moorings_core.apis import rest
-from moorings_core.apis.validation import validate_create
-from moorings_core.scheme import omitempty
-from moorings_core.scheme.schema import prune
+from moorings_core.base.scheme import omitempty
+from moorings_core.base.scheme.schema import prune
+from moorings_core.kubernetes.apis import rest
+from moorings_core.kubernetes.apis.validation import validate_create
 
 from .objects import REGISTRY, changed
 

@@ -10,13 +10,13 @@ from typing import Any
 import pytest
 import yaml
 
-from moorings_core.apis import rest
-from moorings_core.apis.apps.statefulset import claim_go_structs
-from moorings_core.apis.validation import validate_status, validate_update
+from moorings_core.base.scheme import omitempty
+from moorings_core.base.scheme.kinds import Kind
+from moorings_core.base.scheme.schema import prune
+from moorings_core.kubernetes.apis import rest
+from moorings_core.kubernetes.apis.apps.statefulset import claim_go_structs
+from moorings_core.kubernetes.apis.validation import validate_status, validate_update
 from moorings_core.ports.objects import Object, Resource
-from moorings_core.scheme import omitempty
-from moorings_core.scheme.kinds import Kind
-from moorings_core.scheme.schema import prune
 
 from .objects import REGISTRY, changed
 

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from moorings_core.apis.validation import validate_create
-from moorings_core.scheme.field_errors import repeats
-from moorings_core.scheme.kinds import built_in
+from moorings_core.base.scheme.field_errors import repeats
+from moorings_core.base.scheme.kinds import built_in
+from moorings_core.kubernetes.apis.validation import validate_create
 
 
 class Name(str):

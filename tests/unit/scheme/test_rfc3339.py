@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from moorings_core.scheme.rfc3339 import parse_error
-from moorings_core.scheme.schema import check_types, is_clean, named
+from moorings_core.base.scheme.rfc3339 import parse_error
+from moorings_core.base.scheme.schema import check_types, is_clean, named
 
 EVENT = named("io.k8s.api.events.v1.Event")
 

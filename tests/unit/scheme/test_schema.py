@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.scheme.schema import base64_complaint, check_types, find_unknown, is_clean, named, prune
+from moorings_core.base.scheme.schema import base64_complaint, check_types, find_unknown, is_clean, named, prune
 
 DEPLOYMENT = named("io.k8s.api.apps.v1.Deployment")
 

@@ -4,8 +4,8 @@ import re
 
 import pytest
 
+from moorings_core.base.scheme.selectors import check_fields, field_reader, from_label_selector, parse_fields, parse_labels
 from moorings_core.client.resources import EVENTS, NODES, PODS
-from moorings_core.scheme.selectors import check_fields, field_reader, from_label_selector, parse_fields, parse_labels
 
 LABELS = {"app": "web", "tier": "front", "rank": "7"}
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from moorings_core.apis import rest
-from moorings_core.apis.batch.job import status_validation
-from moorings_core.apis.registry import strategy_of
+from moorings_core.kubernetes.apis import rest
+from moorings_core.kubernetes.apis.batch.job import status_validation
+from moorings_core.kubernetes.apis.registry import strategy_of
 
 from .objects import resource
 

@@ -6,8 +6,8 @@ import copy
 
 import pytest
 
-from moorings_core.apis import rest
-from moorings_core.apis.registry import strategy_of
+from moorings_core.kubernetes.apis import rest
+from moorings_core.kubernetes.apis.registry import strategy_of
 
 from .objects import KINDS, changed, defaulted, resource
 

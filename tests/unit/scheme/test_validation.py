@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from moorings_core.apis import rest
-from moorings_core.apis.validation import validate_create, validate_update
-from moorings_core.scheme.validation import to_invalid
+from moorings_core.base.scheme.validation import to_invalid
+from moorings_core.kubernetes.apis import rest
+from moorings_core.kubernetes.apis.validation import validate_create, validate_update
 
 from . import objects
 from .objects import CONTAINER, KINDS, changed, resource

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from moorings_core.apis import rest, warnings
-from moorings_core.http.message import limit_warnings
+from moorings_core.base.http.message import limit_warnings
+from moorings_core.kubernetes.apis import rest, warnings
 from moorings_core.ports.objects import Resource
 
 CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from moorings_core.values.names import VALUE_WORDS
+from moorings_core.base.values.names import VALUE_WORDS
 
 HIDES = 'hides previous definition of "a", which may be dropped when using apply'
 FRACTION = 'fractional byte value "4m" is invalid, must be an integer'

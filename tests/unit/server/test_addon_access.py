@@ -12,7 +12,7 @@ from moorings_core.config.backends import create
 from moorings_core.ports.errors import Forbidden
 from moorings_core.ports.objects import Object, Resource
 from moorings_core.ports.server import ServerContext
-from moorings_core.server.addon_access import reconcile_access
+from moorings_core.processes.server.addon_access import reconcile_access
 from moorings_testing import node, until
 
 INGRESSES = Resource("networking.k8s.io", "v1", "ingresses", "Ingress", True)

@@ -4,13 +4,13 @@ import sys
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 
 pytestmark = pytest.mark.slow
 SERVER = """
 import signal, sys
 from pathlib import Path
-from moorings_core.server import main
+from moorings_core.processes.server import main
 
 start, close = main.ApiServer.start, main.ApiServer.close
 

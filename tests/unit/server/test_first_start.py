@@ -5,13 +5,13 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from moorings_core.api.identity_lease import IdentityLease, address_of, identity_of, list_live_leases
+from moorings_core.base.pki.authority import IncompleteAuthority
+from moorings_core.base.pki.validity import validity
+from moorings_core.clusters.keys.certificates import prepare_pki
 from moorings_core.config import load_text
 from moorings_core.kernel import oom_score
 from moorings_core.kernel.parent_death_signal import tied
-from moorings_core.pki.authority import IncompleteAuthority
-from moorings_core.pki.validity import validity
-from moorings_core.server.certificates import prepare_pki
+from moorings_core.kubernetes.api.identity_lease import IdentityLease, address_of, identity_of, list_live_leases
 
 
 async def test_clones_have_their_own_leases_and_delete_only_their_own_former_one(api, tmp_path):

@@ -4,12 +4,12 @@ from datetime import UTC, datetime
 
 import pytest
 
-from moorings_core import problems
+from moorings_core.base import problems
+from moorings_core.base.pki import ca_rotation, renewal
+from moorings_core.base.pki.authority import Authority, hosts_of
 from moorings_core.client.kubeconfig import load
+from moorings_core.clusters.keys.certificates import prepare_pki
 from moorings_core.config import ConfigError, load_text
-from moorings_core.pki import ca_rotation, renewal
-from moorings_core.pki.authority import Authority, hosts_of
-from moorings_core.server.certificates import prepare_pki
 
 
 def names(pki):

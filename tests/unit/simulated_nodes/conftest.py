@@ -6,12 +6,12 @@ from types import SimpleNamespace
 
 import pytest
 
-from moorings_core.api.server import ApiServer, ServerOptions
+from moorings_core.base.pki.jwt_keys import TokenSigner
 from moorings_core.client.kubeconfig import Credentials
 from moorings_core.client.resources import SERVICE_ACCOUNTS
-from moorings_core.pki.jwt_keys import TokenSigner
-from moorings_core.server.stage_access import SIMULATOR, StageToken
-from moorings_core.store.memory import MemoryStore
+from moorings_core.kubernetes.api.server import ApiServer, ServerOptions
+from moorings_core.kubernetes.store.memory import MemoryStore
+from moorings_core.processes.server.stage_access import SIMULATOR, StageToken
 
 from .support import config
 

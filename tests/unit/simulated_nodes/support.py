@@ -9,8 +9,8 @@ import yaml
 
 from moorings_core.client.resources import EVENTS, PODS
 from moorings_core.config import load_text
-from moorings_core.simulated_nodes.pod_status import is_true
-from moorings_core.simulated_nodes.simulator import simulate
+from moorings_core.kubernetes.simulated_nodes.pod_status import is_true
+from moorings_core.kubernetes.simulated_nodes.simulator import simulate
 from moorings_testing import until
 
 

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core.clusters.apply import change_plan
 from moorings_core.config import ConfigError, load_text
 from moorings_core.config.validation import validate
-from moorings_core.operations.apply import change_plan
 
 from .support import config
 

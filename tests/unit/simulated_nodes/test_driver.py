@@ -5,9 +5,9 @@ from __future__ import annotations
 import asyncio
 
 from moorings_core.client.resources import CONFIG_MAPS
+from moorings_core.kubernetes.simulated_nodes.driver import BATCH, Driver, Step
 from moorings_core.ports.client import Create
 from moorings_core.ports.objects import Key
-from moorings_core.simulated_nodes.driver import BATCH, Driver, Step
 from moorings_testing import config_map, until
 
 from .support import seen

@@ -11,14 +11,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from moorings_core.client.resources import LEASES, NODES, PODS
-from moorings_core.controllers.nodelifecycle import NodeLifecycleController
+from moorings_core.kubernetes.controllers.nodelifecycle import NodeLifecycleController
+from moorings_core.kubernetes.simulated_nodes.addresses import NoAddress, NodeAddresses, free_ranges
+from moorings_core.kubernetes.simulated_nodes.clock import stamp, unix_time
+from moorings_core.kubernetes.simulated_nodes.leases import NAMESPACE, period_of
+from moorings_core.kubernetes.simulated_nodes.outages import reach
+from moorings_core.kubernetes.simulated_nodes.pod_status import is_true
 from moorings_core.ports.cluster import Timing
 from moorings_core.ports.simulation import CUT_OFF, SIMULATED, Outage
-from moorings_core.simulated_nodes.addresses import NoAddress, NodeAddresses, free_ranges
-from moorings_core.simulated_nodes.clock import stamp, unix_time
-from moorings_core.simulated_nodes.leases import NAMESPACE, period_of
-from moorings_core.simulated_nodes.outages import reach
-from moorings_core.simulated_nodes.pod_status import is_true
 from moorings_testing import node, pod
 
 from .support import config, names, only, ready, seen, simulating

@@ -7,11 +7,11 @@ import time
 import pytest
 
 from moorings_core.client.resources import NAMESPACES, PODS
+from moorings_core.kubernetes.simulated_nodes.addresses import NodeAddresses
+from moorings_core.kubernetes.simulated_nodes.clock import stamp
+from moorings_core.kubernetes.simulated_nodes.pod_rules import PodRules
+from moorings_core.kubernetes.simulated_nodes.pod_status import is_true, started
 from moorings_core.ports.simulation import PodRule, Span
-from moorings_core.simulated_nodes.addresses import NodeAddresses
-from moorings_core.simulated_nodes.clock import stamp
-from moorings_core.simulated_nodes.pod_rules import PodRules
-from moorings_core.simulated_nodes.pod_status import is_true, started
 from moorings_testing import pod
 
 from .support import in_phase, names, only, ready, seen, simulating

@@ -7,17 +7,17 @@ import sys
 
 import pytest
 
-from moorings_core.api.tunnels.node_relay import NodeRelay
 from moorings_core.client.resources import ENDPOINT_SLICES, ENDPOINTS, LEASES, NODES, SERVICES
-from moorings_core.controllers import topology_hints
-from moorings_core.controllers.daemonset_pods import may_run
-from moorings_core.controllers.endpoints import EndpointsController
-from moorings_core.controllers.endpointslice import EndpointSliceController
-from moorings_core.controllers.nodelifecycle import NodeLifecycleController
+from moorings_core.kubernetes.api.tunnels.node_relay import NodeRelay
+from moorings_core.kubernetes.controllers import topology_hints
+from moorings_core.kubernetes.controllers.daemonset_pods import may_run
+from moorings_core.kubernetes.controllers.endpoints import EndpointsController
+from moorings_core.kubernetes.controllers.endpointslice import EndpointSliceController
+from moorings_core.kubernetes.controllers.nodelifecycle import NodeLifecycleController
+from moorings_core.kubernetes.simulated_nodes.node_objects import ZONE, declared_nodes, new_node
 from moorings_core.ports.cluster import Timing
 from moorings_core.ports.errors import BadRequest
 from moorings_core.ports.simulation import SIMULATED, WITH_ENDPOINTS
-from moorings_core.simulated_nodes.node_objects import ZONE, declared_nodes, new_node
 from moorings_testing import node, pod, service, until
 from tests.unit.controllers.simulator import Api, World
 
@@ -86,8 +86,8 @@ def test_the_api_dials_no_simulated_node():
 @pytest.mark.parametrize(
     ("imported", "unwanted"),
     [
-        ("cli.server, moorings_core.cli.agent, moorings_core.controllers.manager", "moorings_core.simulated_nodes"),
-        ("simulated_nodes.simulator", "jq gotpl"),
+        ("cli.server, moorings_core.cli.agent, moorings_core.kubernetes.controllers.manager", "moorings_core.kubernetes.simulated_nodes"),
+        ("kubernetes.simulated_nodes.simulator", "jq gotpl"),
     ],
 )
 def test_only_those_who_need_them_import_the_simulator_and_its_libraries(imported, unwanted):

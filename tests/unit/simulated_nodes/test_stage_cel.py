@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from moorings_core import cel
+from moorings_core.base import cel
 from moorings_core.client.resources import CONFIG_MAPS, NODES, PODS
-from moorings_core.simulated_nodes.errors import StageError
-from moorings_core.simulated_nodes.stages.cel_queries import cel_query
-from moorings_core.simulated_nodes.stages.fields import Fields
+from moorings_core.kubernetes.simulated_nodes.errors import StageError
+from moorings_core.kubernetes.simulated_nodes.stages.cel_queries import cel_query
+from moorings_core.kubernetes.simulated_nodes.stages.fields import Fields
 from moorings_testing import pod
 
 from .support import seen, simulating

@@ -5,7 +5,7 @@ from __future__ import annotations
 from moorings_core.client.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, CONFIG_MAPS, PODS
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import BadRequest
-from moorings_core.server.stage_access import StageToken
+from moorings_core.processes.server.stage_access import StageToken
 from moorings_testing import pod
 
 from .support import config, failure, in_phase, simulating

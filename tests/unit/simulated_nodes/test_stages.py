@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from moorings_core.client.resources import CONFIG_MAPS, EVENTS, PODS
-from moorings_core.simulated_nodes.errors import StageError
-from moorings_core.simulated_nodes.stage_loading import load_stages
-from moorings_core.simulated_nodes.stages.lifecycle import choose
-from moorings_core.simulated_nodes.stages.queries import Queries
+from moorings_core.kubernetes.simulated_nodes.errors import StageError
+from moorings_core.kubernetes.simulated_nodes.stage_loading import load_stages
+from moorings_core.kubernetes.simulated_nodes.stages.lifecycle import choose
+from moorings_core.kubernetes.simulated_nodes.stages.queries import Queries
 from moorings_testing import pod, until
 
 from .support import in_phase, only, seen, simulating

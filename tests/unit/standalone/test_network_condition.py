@@ -5,8 +5,8 @@ from unittest.mock import AsyncMock, Mock
 
 from moorings_cni import install, standalone
 from moorings_core.client.resources import NODES
-from moorings_core.pod_network.announcements import SENDS
-from moorings_core.standalone import network_condition
+from moorings_core.network.announcements import SENDS
+from moorings_core.processes.standalone import network_condition
 from moorings_core.swaps.network.node import NetworkSwap
 from moorings_testing import until
 

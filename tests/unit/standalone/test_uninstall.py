@@ -6,15 +6,15 @@ from dataclasses import replace
 import pytest
 
 from moorings_cloud.cli.speaker import CloudPort
-from moorings_core import patience
-from moorings_core.api.apiextensions import backend_swap_crd
+from moorings_core.base import patience
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.ports import network, sites
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.node import NodeContext
-from moorings_core.standalone import uninstall as hook
+from moorings_core.processes.standalone import uninstall as hook
 from moorings_core.swaps import stored_file
+from moorings_core.swaps.api import backend_swap_crd
 from moorings_core.swaps.directives import standalone_annotation
 
 READY = {"conditions": [{"type": "Ready", "status": "True"}]}

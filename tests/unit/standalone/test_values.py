@@ -10,7 +10,7 @@ from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config import ConfigError, load_text
 from moorings_core.ports.errors import MooringsError
-from moorings_core.standalone import values
+from moorings_core.processes.standalone import values
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.choice import Choice, Section
 

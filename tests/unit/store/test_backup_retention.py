@@ -6,13 +6,13 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from tests.support.server_data import make_data
 
+from moorings_core.clusters.store_backups import scheduled_backup
+from moorings_core.clusters.store_backups.backup_directory import DirectoryTarget
+from moorings_core.clusters.store_backups.backup_retention import backups_of, expired, name_of
 from moorings_core.config import load_text
+from moorings_core.kubernetes.store.backup import BadBackup
+from moorings_core.kubernetes.store.encryption import KeyMissing
 from moorings_core.ports.cluster import BackupsConfig
-from moorings_core.server import scheduled_backup
-from moorings_core.store.backup import BadBackup
-from moorings_core.store.backup_directory import DirectoryTarget
-from moorings_core.store.backup_retention import backups_of, expired, name_of
-from moorings_core.store.encryption import KeyMissing
 
 NOW, HOUR = datetime(2027, 1, 1, tzinfo=UTC), timedelta(hours=1)
 

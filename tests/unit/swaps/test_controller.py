@@ -5,10 +5,10 @@ import json
 import pytest
 from tests.support.packages import importable, install
 
-from moorings_core import patience
+from moorings_core.base import patience
+from moorings_core.base.command_errors import SwapTimeout
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.resources import BACKEND_SWAPS, CONFIG_MAPS, NODES
-from moorings_core.command_errors import SwapTimeout
 from moorings_core.config import with_backend
 from moorings_core.ports.errors import Invalid
 from moorings_core.swaps import controller, phases

@@ -11,13 +11,13 @@ from moorings_core.client.resources import (
     PODS,
     SERVICES,
 )
-from moorings_core.operations.swap_planning import plan_swap
 from moorings_core.ports import dns
 from moorings_core.ports.losses import ObjectName, Waiver
 from moorings_core.swaps.dns.egress_policies import blocked_pods
 from moorings_core.swaps.dns.kube_dns import KubeDns
 from moorings_core.swaps.dns.steps import DnsSteps
 from moorings_core.swaps.requests import SwapRefused, run_swap
+from moorings_core.swaps.swap_planning import plan_swap
 from moorings_testing import pod
 
 from .world import swap_world

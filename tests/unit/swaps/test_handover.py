@@ -5,7 +5,7 @@ from contextlib import suppress
 
 import pytest
 
-from moorings_core import patience
+from moorings_core.base import patience
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.losses import Loss

@@ -9,14 +9,14 @@ import pytest
 
 from moorings_core.client.resources import BACKEND_SWAPS, NODES
 from moorings_core.config import backend_calls, backends
-from moorings_core.pod_network import transport_calls
+from moorings_core.kubernetes.store import swap as store_swap
+from moorings_core.kubernetes.store.active_store import ActiveStore
+from moorings_core.kubernetes.store.memory import MemoryStore
+from moorings_core.network import transport_calls
 from moorings_core.ports.cluster import DnsConfig
 from moorings_core.ports.network import ERROR
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import annotation_of, name_of
-from moorings_core.store import swap as store_swap
-from moorings_core.store.active_store import ActiveStore
-from moorings_core.store.memory import MemoryStore
 from moorings_core.swaps import phases
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Choice

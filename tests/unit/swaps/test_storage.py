@@ -7,7 +7,8 @@ import pytest
 from tests.unit.volumes.move_scenes import Scene
 from tests.unit.volumes.move_world import storage_class
 
-from moorings_core.api.bootstrap import create_missing, with_stored_storage
+from moorings_core.base.component_helpers.csi_names import CAPACITY_DRIVER, CAPACITY_MANAGER
+from moorings_core.base.component_helpers.storage_class import MADE_WITH, is_default
 from moorings_core.client.resources import (
     CONFIG_MAPS,
     CSI_DRIVERS,
@@ -18,10 +19,8 @@ from moorings_core.client.resources import (
     STORAGE_CLASSES,
     VOLUME_MOVES,
 )
-from moorings_core.component_helpers.csi_names import CAPACITY_DRIVER, CAPACITY_MANAGER
-from moorings_core.component_helpers.storage_class import MADE_WITH, is_default
-from moorings_core.component_helpers.volume_moves import RETURNED
 from moorings_core.config.storage_choice import kept_drivers
+from moorings_core.kubernetes.api.bootstrap import create_missing, with_stored_storage
 from moorings_core.ports.cluster import StorageConfig
 from moorings_core.ports.objects import name_of
 from moorings_core.swaps.backend_swap import SwapFailed
@@ -29,11 +28,12 @@ from moorings_core.swaps.requests import SwapRefused, run_swap
 from moorings_core.swaps.storage import trial
 from moorings_core.swaps.storage.class_moves import ClassMoves
 from moorings_core.swaps.storage.class_objects import as_manifest
-from moorings_core.swaps.storage.cluster_view import read_view
 from moorings_core.swaps.storage.drift import differences, made_with
 from moorings_core.swaps.storage.new_drivers import has_capacities
 from moorings_core.swaps.storage.steps import StorageSteps
 from moorings_core.swaps.stored_file import edit_file
+from moorings_core.volumes.planning.cluster_view import read_view
+from moorings_core.volumes.volume_moves import RETURNED
 from moorings_testing import node, volume
 
 from .world import swap_world

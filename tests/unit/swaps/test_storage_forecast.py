@@ -5,9 +5,9 @@ from unittest.mock import AsyncMock
 import pytest
 from tests.unit.volumes.move_scenes import Scene
 
-from moorings_core.api.apiextensions import snapshot_crds
-from moorings_core.api.bootstrap import create_missing, with_stored_storage
 from moorings_core.client import resources
+from moorings_core.kubernetes.api.apiextensions import snapshot_crds
+from moorings_core.kubernetes.api.bootstrap import create_missing, with_stored_storage
 from moorings_core.ports.losses import Waiver
 from moorings_core.swaps.backend_swap import SwapFailed, section_of, target_of
 from moorings_core.swaps.requests import SwapRefused, run_swap

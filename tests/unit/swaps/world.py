@@ -3,12 +3,12 @@
 import asyncio
 from contextlib import asynccontextmanager
 
-from moorings_core.api.apiextensions import backend_swap_crd
-from moorings_core.api.bootstrap import create_missing
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import BACKEND_SWAPS, CONFIG_MAPS, NODES
 from moorings_core.config import load_text
+from moorings_core.kubernetes.api.bootstrap import create_missing
 from moorings_core.ports.node import FOLLOWS_SWAPS
+from moorings_core.swaps.api import backend_swap_crd
 from moorings_core.swaps.choice import PATHS
 from moorings_core.swaps.controller import SwapController
 from moorings_core.swaps.follower import SwapFollower

@@ -5,7 +5,7 @@ import pty
 import subprocess
 import sys
 
-STEP = "from moorings_core.terminal.progress import step\nwith step('network'):\n    pass\n"
+STEP = "from moorings_core.base.terminal.progress import step\nwith step('network'):\n    pass\n"
 
 
 def on_terminal(kind: str) -> str:

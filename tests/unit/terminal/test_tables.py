@@ -8,11 +8,11 @@ from contextlib import redirect_stdout
 import pytest
 
 from moorings_core import cli
+from moorings_core.base.terminal.output import aligned, folded, table
+from moorings_core.base.terminal.plan_review import Review
+from moorings_core.base.terminal.plans import Method, Plan, PlanStep
 from moorings_core.config.backends import installed
 from moorings_core.config.json_schema import SECTIONS
-from moorings_core.terminal.output import aligned, folded, table
-from moorings_core.terminal.plan_review import Review
-from moorings_core.terminal.plans import Method, Plan, PlanStep
 from moorings_labs.tracing.matrix import _split_table
 
 WIDTH = 100

@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
-from moorings_core import patience
-from moorings_core.api.apiextensions import crd_controller
+from moorings_core.base import patience
 from moorings_core.client.resources import CONFIG_MAPS, CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES, PODS, SERVICE_ACCOUNTS, TOKEN_REVIEWS
+from moorings_core.kubernetes.api.apiextensions import crd_controller
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import BadRequest, Forbidden, Invalid, NotFound
 from moorings_core.ports.objects import Resource

@@ -7,7 +7,7 @@ import pytest
 
 IMPORT = """import sys; {before}
 from moorings_testing import pytest_plugin
-print("moorings_core.api" in sys.modules, hasattr(pytest_plugin, "api"))"""
+print("moorings_core.kubernetes.api" in sys.modules, hasattr(pytest_plugin, "api"))"""
 
 
 @pytest.mark.slow

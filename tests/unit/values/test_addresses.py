@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from moorings_core.addresses import is_ip, parse_address
+from moorings_core.base.addresses import is_ip, parse_address
 
 
 @pytest.mark.parametrize("text", ["fe80::1%eth0", "2001:db8::1%x; }", "192.0.2", ""])

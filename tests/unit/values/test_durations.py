@@ -2,9 +2,9 @@
 
 import pytest
 
+from moorings_core.base.values.durations import parse_duration, parse_nanoseconds, seconds_of
 from moorings_core.capacity import trace_values
 from moorings_core.config import load_text
-from moorings_core.values.durations import parse_duration, parse_nanoseconds, seconds_of
 
 SPELLINGS = {"0": 0, "0m": 0, "500ms": 0.5, "1.5m": 90, "1.s": 1, ".5s": 0.5, "1H30M": 5400, "30m1h": 5400, "007d": 604800, "5µs": 5e-6}
 

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.values.quantity import canonical, compare, parse, to_int, to_milli
+from moorings_core.base.values.quantity import canonical, compare, parse, to_int, to_milli
 
 
 @pytest.mark.parametrize(

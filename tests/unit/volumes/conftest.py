@@ -6,11 +6,11 @@ import asyncio
 
 import pytest
 
-from moorings_core.api.apiextensions import group_snapshot_crds, snapshot_crds
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
-from moorings_core.csi_sidecars.external_snapshotter import Snapshotter
-from moorings_core.csi_sidecars.group_snapshotter import GroupSnapshotter
+from moorings_core.kubernetes.api.apiextensions import group_snapshot_crds, snapshot_crds
+from moorings_core.kubernetes.csi_sidecars.external_snapshotter import Snapshotter
+from moorings_core.kubernetes.csi_sidecars.group_snapshotter import GroupSnapshotter
 
 from .csi_cluster import DRIVER, GROUP, Cluster, CsiDriver, Events, Reach
 

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.client.resources import (
     PERSISTENT_VOLUME_CLAIMS,
     PERSISTENT_VOLUMES,
     VOLUME_GROUP_SNAPSHOTS,
 )
-from moorings_core.kubelet.csi.client import CsiError
-from moorings_core.kubelet.csi.driver_registration import Driver
-from moorings_core.protos import csi_pb2 as csi
+from moorings_core.kubernetes.kubelet.csi.client import CsiError
+from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
 
 DRIVER = "d.example.com"
 GROUP = {"apiVersion": "groupsnapshot.storage.k8s.io/v1", "kind": "VolumeGroupSnapshot"}

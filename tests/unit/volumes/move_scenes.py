@@ -3,22 +3,22 @@
 from dataclasses import replace
 from datetime import UTC, datetime
 
-from moorings_core.api.apiextensions import volume_move_crd
-from moorings_core.api.bootstrap import create_missing
-from moorings_core.api.local_client import LocalClient
-from moorings_core.api.requests.context import User
+from moorings_core.base.component_helpers import volume_marks
+from moorings_core.base.component_helpers.volume_matching import BOUND_BY_CONTROLLER
 from moorings_core.client.resources import CONFIG_MAPS, NAMESPACES, NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, VOLUME_MOVES
-from moorings_core.component_helpers import volume_marks
-from moorings_core.component_helpers import volume_moves as marks
-from moorings_core.component_helpers.volume_matching import BOUND_BY_CONTROLLER
-from moorings_core.controllers.controller_ref import reference_to
-from moorings_core.controllers.volumes.moves.controller import VolumeMoveController
-from moorings_core.controllers.volumes.moves.former_volumes import FormerVolumeController
-from moorings_core.controllers.volumes.moves.start import FINALIZER
-from moorings_core.controllers.volumes.moves.state import NEW, own_name
+from moorings_core.kubernetes.api.bootstrap import create_missing
+from moorings_core.kubernetes.api.local_client import LocalClient
+from moorings_core.kubernetes.api.requests.context import User
+from moorings_core.kubernetes.controllers.controller_ref import reference_to
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Key
-from moorings_core.swaps.storage.cluster_view import read_view
+from moorings_core.volumes import volume_moves as marks
+from moorings_core.volumes.api import volume_move_crd
+from moorings_core.volumes.controllers.moves.controller import VolumeMoveController
+from moorings_core.volumes.controllers.moves.former_volumes import FormerVolumeController
+from moorings_core.volumes.controllers.moves.start import FINALIZER
+from moorings_core.volumes.controllers.moves.state import NEW, own_name
+from moorings_core.volumes.planning.cluster_view import read_view
 from moorings_testing import claim, node, pod, volume
 
 from .move_world import OWNER, csi_node, storage_class

@@ -3,18 +3,18 @@
 import asyncio
 from contextlib import asynccontextmanager, suppress
 
-from moorings_core.api.apiextensions import volume_move_crd
-from moorings_core.api.local_client import LocalClient
-from moorings_core.api.requests.context import User
+from moorings_core.base.component_helpers.volume_marks import HOLD, is_mover
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_MOVES
-from moorings_core.component_helpers.volume_marks import HOLD, is_mover
-from moorings_core.component_helpers.volume_moves import phase_of
-from moorings_core.controllers.manager import Manager
-from moorings_core.controllers.pvc_pv_protection import ClaimProtection
-from moorings_core.controllers.volumes.moves.controller import VolumeMoveController
-from moorings_core.controllers.volumes.pv_controller_base import PersistentVolumeController
+from moorings_core.kubernetes.api.local_client import LocalClient
+from moorings_core.kubernetes.api.requests.context import User
+from moorings_core.kubernetes.controllers.manager import Manager
+from moorings_core.kubernetes.controllers.pvc_pv_protection import ClaimProtection
+from moorings_core.kubernetes.controllers.volumes.pv_controller_base import PersistentVolumeController
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import annotation_of
+from moorings_core.volumes.api import volume_move_crd
+from moorings_core.volumes.controllers.moves.controller import VolumeMoveController
+from moorings_core.volumes.volume_moves import phase_of
 from moorings_testing import claim, node, pod, until, volume
 
 DRIVER, OWNER = "csi.example.com", {"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "db", "uid": "1"}}

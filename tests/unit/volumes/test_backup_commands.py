@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from moorings_core.api.apiextensions import volume_backup_crds
+from moorings_core.base.pki.authority import Authority
 from moorings_core.cli.cluster_choice import ChosenCluster
 from moorings_core.cli.volume_backups import backup as backup_verb
 from moorings_core.client.resources import (
@@ -18,10 +18,10 @@ from moorings_core.client.resources import (
 )
 from moorings_core.health.backup_findings import volume_backups
 from moorings_core.health.snapshot import Snapshot
-from moorings_core.operations.volumes import backup_listing, backups, restores
-from moorings_core.operations.volumes.repositories import Address, BackupError, connect, new_object
-from moorings_core.pki.authority import Authority
 from moorings_core.ports.errors import Forbidden
+from moorings_core.volumes.api import volume_backup_crds
+from moorings_core.volumes.commands import backup_listing, backups, restores
+from moorings_core.volumes.commands.repositories import Address, BackupError, connect, new_object
 from moorings_testing import until
 
 URL = "s3://bucket/db"

@@ -6,23 +6,24 @@ from datetime import UTC, datetime
 
 import pytest
 
-from moorings_core.api.apiextensions import group_snapshot_crds, snapshot_crds, volume_backup_crds
-from moorings_core.api.local_client import LocalClient
-from moorings_core.api.requests.context import User
+from moorings_core.base.component_helpers.volume_marks import AWAITS_DATA, HOLD
 from moorings_core.client import resources as kinds
-from moorings_core.component_helpers import pod_pauses
-from moorings_core.component_helpers.volume_backups import waiting_claim
-from moorings_core.component_helpers.volume_marks import AWAITS_DATA, HOLD
-from moorings_core.controllers import timestamps
-from moorings_core.controllers.manager import Manager
-from moorings_core.controllers.volumes.backups.controller import BackupTaskController
-from moorings_core.controllers.volumes.backups.schedules import BackupScheduleController
-from moorings_core.controllers.volumes.pv_controller_base import PersistentVolumeController
-from moorings_core.operations.volumes.backup_sets import back_up_set
-from moorings_core.operations.volumes.repositories import BackupError, new_object
-from moorings_core.operations.volumes.restores import restore_entry
+from moorings_core.kubernetes.api.apiextensions import group_snapshot_crds, snapshot_crds
+from moorings_core.kubernetes.api.local_client import LocalClient
+from moorings_core.kubernetes.api.requests.context import User
+from moorings_core.kubernetes.controllers import timestamps
+from moorings_core.kubernetes.controllers.manager import Manager
+from moorings_core.kubernetes.controllers.volumes.pv_controller_base import PersistentVolumeController
 from moorings_core.ports.errors import Forbidden
 from moorings_core.ports.objects import annotations_of, name_of
+from moorings_core.volumes import pod_pauses
+from moorings_core.volumes.api import volume_backup_crds
+from moorings_core.volumes.commands.backup_sets import back_up_set
+from moorings_core.volumes.commands.repositories import BackupError, new_object
+from moorings_core.volumes.commands.restores import restore_entry
+from moorings_core.volumes.controllers.backups.controller import BackupTaskController
+from moorings_core.volumes.controllers.backups.schedules import BackupScheduleController
+from moorings_core.volumes.volume_backups import waiting_claim
 from moorings_testing import claim, deployment, until, volume
 
 from .move_scenes import Scene

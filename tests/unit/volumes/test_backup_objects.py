@@ -5,22 +5,22 @@ from datetime import UTC, datetime
 
 import pytest
 
-from moorings_core.api.access.attributes import Decision
-from moorings_core.api.access.volume_backup_guard import VolumeBackupGuard, secrets_of_movers
-from moorings_core.api.apiextensions import volume_backup_crds
-from moorings_core.api.local_client import LocalClient
-from moorings_core.api.requests.context import User
+from moorings_core.base.component_helpers.volume_marks import is_mover
 from moorings_core.client.resources import BACKUP_REPOSITORIES, BACKUP_SCHEDULES, SECRETS, VOLUME_BACKUPS, VOLUME_RESTORES
-from moorings_core.component_helpers.volume_backups import address_problem
-from moorings_core.component_helpers.volume_marks import is_mover
-from moorings_core.controllers.manager import Manager
-from moorings_core.controllers.volumes.backups import methods
-from moorings_core.controllers.volumes.backups.controller import BackupTaskController
-from moorings_core.controllers.volumes.mover_objects import mover_pod, own_metadata
 from moorings_core.health.backup_findings import volume_backups
 from moorings_core.health.snapshot import Snapshot
-from moorings_core.operations.volumes.repositories import new_object
+from moorings_core.kubernetes.api.access.attributes import Decision
+from moorings_core.kubernetes.api.local_client import LocalClient
+from moorings_core.kubernetes.api.requests.context import User
+from moorings_core.kubernetes.controllers.manager import Manager
 from moorings_core.ports.errors import Forbidden
+from moorings_core.volumes.api import volume_backup_crds
+from moorings_core.volumes.api.volume_backup_guard import VolumeBackupGuard, secrets_of_movers
+from moorings_core.volumes.commands.repositories import new_object
+from moorings_core.volumes.controllers.backups import methods
+from moorings_core.volumes.controllers.backups.controller import BackupTaskController
+from moorings_core.volumes.controllers.mover_objects import mover_pod, own_metadata
+from moorings_core.volumes.volume_backups import address_problem
 from moorings_testing import node, until
 
 from .move_world import csi_node, storage_class

@@ -2,12 +2,12 @@
 
 import pytest
 
-from moorings_core.operations.volumes.backup_listing import Listed
-from moorings_core.operations.volumes.latest_backups import latest
-from moorings_core.operations.volumes.repositories import BackupError
-from moorings_core.volume_copy.backups import catalog
-from moorings_core.volume_copy.backups.inventory import Inventory
-from moorings_core.volume_copy.backups.retention import judge
+from moorings_core.volumes.commands.backup_listing import Listed
+from moorings_core.volumes.commands.latest_backups import latest
+from moorings_core.volumes.commands.repositories import BackupError
+from moorings_core.volumes.copier.backups import catalog
+from moorings_core.volumes.copier.backups.inventory import Inventory
+from moorings_core.volumes.copier.backups.retention import judge
 
 
 def backup(claim, day, kind=catalog.FORMAT, **tags):

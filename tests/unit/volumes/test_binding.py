@@ -5,10 +5,10 @@ import dataclasses
 
 import pytest
 
+from moorings_core.base.component_helpers.storage_class import allows_topology
+from moorings_core.base.component_helpers.volume_matching import find_volume
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
-from moorings_core.component_helpers.storage_class import allows_topology
-from moorings_core.component_helpers.volume_matching import find_volume
-from moorings_core.controllers.volumes.pv_claim_binder import (
+from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import (
     BIND_COMPLETED,
     PROVISIONER,
     SELECTED_NODE,
@@ -16,7 +16,7 @@ from moorings_core.controllers.volumes.pv_claim_binder import (
     claim_step,
     volume_step,
 )
-from moorings_core.controllers.volumes.pv_controller_base import PersistentVolumeController
+from moorings_core.kubernetes.controllers.volumes.pv_controller_base import PersistentVolumeController
 from tests.unit.controllers.simulator import Api
 from tests.unit.controllers.simulator import World as Simulated
 

@@ -2,10 +2,10 @@
 
 import pytest
 
-from moorings_core.component_helpers.volume_marks import AWAITS_DATA, HOLD, MOVE, ROLE
-from moorings_core.csi_sidecars.claim_recorder import record_of, state_of
-from moorings_core.operations.volume_scan.adoption import FoundVolume
-from moorings_core.protos import csi_pb2 as csi
+from moorings_core.base.component_helpers.volume_marks import AWAITS_DATA, HOLD, MOVE, ROLE
+from moorings_core.base.protos import csi_pb2 as csi
+from moorings_core.clusters.volume_scan.adoption import FoundVolume
+from moorings_core.kubernetes.csi_sidecars.claim_recorder import record_of, state_of
 from moorings_csi import inventory
 
 SOURCE = {

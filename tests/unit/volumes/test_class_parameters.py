@@ -2,8 +2,8 @@
 
 import pytest
 
-from moorings_core.csi_sidecars.class_parameters import check, for_driver, fs_type_of
-from moorings_core.kubelet.csi.capability import mount_options_of
+from moorings_core.kubernetes.csi_sidecars.class_parameters import check, for_driver, fs_type_of
+from moorings_core.kubernetes.kubelet.csi.capability import mount_options_of
 
 
 @pytest.mark.parametrize("name", ["csi.storage.k8s.io/fstype", "fsType", "fstype", "FSType"])

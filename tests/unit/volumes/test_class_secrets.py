@@ -4,15 +4,15 @@ import base64
 
 import pytest
 
-from moorings_core.api.bootstrap import storage_objects
-from moorings_core.component_helpers import class_secrets
+from moorings_core.base.component_helpers import class_secrets
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.config import parameter_types
-from moorings_core.csi_sidecars import class_parameters
-from moorings_core.kubelet.csi import secrets
+from moorings_core.kubernetes.api.bootstrap import storage_objects
+from moorings_core.kubernetes.csi_sidecars import class_parameters
+from moorings_core.kubernetes.kubelet.csi import secrets
 from moorings_core.ports.cluster import StorageConfig
 from moorings_core.ports.errors import BadRequest, NotFound
 from moorings_core.ports.objects import Key
-from moorings_core.protos import csi_pb2 as csi
 from moorings_csi import encryption
 from moorings_csi.disks import luks_volumes
 from moorings_csi.errors import InvalidRequest

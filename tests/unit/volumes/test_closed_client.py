@@ -7,7 +7,7 @@ from pathlib import Path
 import grpc.aio
 import pytest
 
-from moorings_core.kubelet.csi.client import CsiClient, CsiError
+from moorings_core.kubernetes.kubelet.csi.client import CsiClient, CsiError
 
 
 class Silent(grpc.GenericRpcHandler):

@@ -4,8 +4,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from moorings_core.kernel.extents import Extent
-from moorings_core.volume_copy.changed_blocks import unchanged_ranges
-from moorings_core.volume_copy.ranges import merged, pieces, without
+from moorings_core.volumes.copier.changed_blocks import unchanged_ranges
+from moorings_core.volumes.copier.ranges import merged, pieces, without
 
 RANGES = st.lists(st.tuples(st.integers(0, 40), st.integers(0, 40)), max_size=6).map(merged)
 EXTENTS = RANGES.flatmap(

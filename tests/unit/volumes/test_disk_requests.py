@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from moorings_core.api.bootstrap import storage_objects
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.config.cluster_file import load_text
+from moorings_core.kubernetes.api.bootstrap import storage_objects
 from moorings_core.ports.disks import Disk
-from moorings_core.protos import csi_pb2 as csi
 from moorings_csi.disks import volume_request
 from moorings_csi.disks.volume_request import ZONE
 from moorings_csi.errors import PoolFull, SizeOutOfRange

@@ -7,9 +7,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from moorings_core.csi_sidecars.driver_assignment import DriverAssignment
-from moorings_core.kubelet.csi.csi_driver_lister import CsiDriverLister
-from moorings_core.kubelet.csi.driver_registration import Driver
+from moorings_core.kubernetes.csi_sidecars.driver_assignment import DriverAssignment
+from moorings_core.kubernetes.kubelet.csi.csi_driver_lister import CsiDriverLister
+from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
 from moorings_core.ports.objects import Key
 
 OWN, NAMES, PLACES = "b", "abc", ({}, {"zone": "x"}, {"zone": "y"})

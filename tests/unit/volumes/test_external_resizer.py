@@ -5,14 +5,14 @@ from contextlib import AsyncExitStack
 
 import pytest
 
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES
-from moorings_core.csi_sidecars.external_resizer import Resizer, state_of
-from moorings_core.kubelet.csi.client import CsiError
-from moorings_core.kubelet.csi.driver_registration import Driver
-from moorings_core.kubelet.csi.published_volume import PublishedVolume
+from moorings_core.kubernetes.csi_sidecars.external_resizer import Resizer, state_of
+from moorings_core.kubernetes.kubelet.csi.client import CsiError
+from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
+from moorings_core.kubernetes.kubelet.csi.published_volume import PublishedVolume
 from moorings_core.ports.objects import Key
-from moorings_core.protos import csi_pb2 as csi
 from moorings_testing import until
 
 from .csi_cluster import DRIVER

@@ -5,14 +5,14 @@ from collections import Counter
 
 import pytest
 
+from moorings_core.base.component_helpers.volume_marks import HOLD, MOVED_FROM
+from moorings_core.base.supervise import until as unless
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, POD_DISRUPTION_BUDGETS, VOLUME_MOVES
-from moorings_core.component_helpers.volume_marks import HOLD, MOVED_FROM
-from moorings_core.component_helpers.volume_moves import GROUP, MAX_GROUP, phase_of
-from moorings_core.controllers.volumes.moves import groups
-from moorings_core.controllers.volumes.moves.start import is_over
 from moorings_core.ports.objects import Key, annotation_of, name_of
-from moorings_core.supervise import until as unless
-from moorings_core.swaps.storage.claim_groups import claim_groups
+from moorings_core.volumes.controllers.moves import groups
+from moorings_core.volumes.controllers.moves.start import is_over
+from moorings_core.volumes.planning.claim_groups import claim_groups
+from moorings_core.volumes.volume_moves import GROUP, MAX_GROUP, phase_of
 from moorings_testing import claim, in_memory_api, pod, until
 
 from .move_world import OWNER, World

@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from moorings_core.api.apiextensions import snapshot_crds
+from moorings_core.base.component_helpers import volume_marks
 from moorings_core.client.resources import (
     NODES,
     PERSISTENT_VOLUME_CLAIMS,
@@ -14,13 +14,14 @@ from moorings_core.client.resources import (
     VOLUME_MOVES,
     VOLUME_SNAPSHOTS,
 )
-from moorings_core.component_helpers import volume_marks
-from moorings_core.component_helpers import volume_moves as marks
-from moorings_core.controllers import timestamps
-from moorings_core.controllers.volumes.moves.preflight import Refused
-from moorings_core.controllers.volumes.moves.state import own_name
-from moorings_core.operations.volumes import forgetting, verbs
+from moorings_core.kubernetes.api.apiextensions import snapshot_crds
+from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.ports.objects import annotation_of
+from moorings_core.swaps.storage import forgetting
+from moorings_core.volumes import volume_moves as marks
+from moorings_core.volumes.commands import verbs
+from moorings_core.volumes.controllers.moves.preflight import Refused
+from moorings_core.volumes.controllers.moves.state import own_name
 from moorings_testing import claim, node, pod, volume
 
 from .move_scenes import DATA, HOSTNAME, Scene, on_node

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from moorings_core.ports.errors import ServiceUnavailable
-from moorings_core.volume_mover.sending import Sender
+from moorings_core.volumes.mover.sending import Sender
 
 
 class Move:

@@ -5,15 +5,15 @@ from contextlib import suppress
 
 import pytest
 
-from moorings_core.api.local_client import LocalClient
-from moorings_core.api.requests.context import User
+from moorings_core.base.component_helpers.volume_marks import HOLD, MOVED_FROM, role_of
+from moorings_core.base.supervise import until as unless
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_MOVES
-from moorings_core.component_helpers.volume_marks import HOLD, MOVED_FROM, role_of
-from moorings_core.component_helpers.volume_moves import is_former
-from moorings_core.controllers.volumes.moves.start import is_over
+from moorings_core.kubernetes.api.local_client import LocalClient
+from moorings_core.kubernetes.api.requests.context import User
 from moorings_core.ports.errors import Forbidden, Invalid, NotFound
-from moorings_core.supervise import until as unless
 from moorings_core.volumes.api.node_restriction import move as node_may_write
+from moorings_core.volumes.controllers.moves.start import is_over
+from moorings_core.volumes.volume_moves import is_former
 from moorings_testing import claim, in_memory_api, node, pod, until, volume
 
 from .move_world import OWNER, World, csi_node

@@ -2,10 +2,10 @@
 
 import pytest
 
-from moorings_core.csi_sidecars.orphaned_volumes import OrphanedVolumes
-from moorings_core.kubelet.csi.client import CsiError
-from moorings_core.kubelet.csi.driver_registration import Driver
-from moorings_core.protos import csi_pb2 as csi
+from moorings_core.base.protos import csi_pb2 as csi
+from moorings_core.kubernetes.csi_sidecars.orphaned_volumes import OrphanedVolumes
+from moorings_core.kubernetes.kubelet.csi.client import CsiError
+from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
 
 
 class Listing:

@@ -2,11 +2,11 @@
 
 import pytest
 
-from moorings_core.api.admission.volume_passphrases import UNPROTECTED
-from moorings_core.api.apiextensions import snapshot_crds
+from moorings_core.base.component_helpers.storage_class import MADE_WITH
 from moorings_core.client.resources import NAMESPACES, PERSISTENT_VOLUMES, SECRETS, VOLUME_SNAPSHOT_CONTENTS
-from moorings_core.component_helpers.storage_class import MADE_WITH
+from moorings_core.kubernetes.api.apiextensions import snapshot_crds
 from moorings_core.ports.errors import Forbidden
+from moorings_core.volumes.api.volume_passphrases import UNPROTECTED
 
 
 @pytest.fixture

@@ -3,9 +3,9 @@
 import pytest
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS
-from moorings_core.csi_sidecars.data_sources import SELECTED_NODE, DataSources
-from moorings_core.csi_sidecars.external_provisioner import INTENT, Provisioner
-from moorings_core.kubelet.csi.client import CsiError
+from moorings_core.kubernetes.csi_sidecars.data_sources import SELECTED_NODE, DataSources
+from moorings_core.kubernetes.csi_sidecars.external_provisioner import INTENT, Provisioner
+from moorings_core.kubernetes.kubelet.csi.client import CsiError
 from moorings_testing import claim
 
 from .csi_cluster import DRIVER, CsiDriver, Events, Reach

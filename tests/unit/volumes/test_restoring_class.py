@@ -5,12 +5,12 @@ from datetime import UTC, datetime
 
 import pytest
 
-from moorings_core.api.apiextensions import snapshot_crds
+from moorings_core.base.component_helpers.storage_class import MADE_WITH
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES, VOLUME_MOVES, VOLUME_SNAPSHOTS
-from moorings_core.component_helpers.storage_class import MADE_WITH
-from moorings_core.controllers.volumes.backups import methods
-from moorings_core.controllers.volumes.moves.state import own_name
-from moorings_core.swaps.storage.cluster_view import read_view
+from moorings_core.kubernetes.api.apiextensions import snapshot_crds
+from moorings_core.volumes.controllers.backups import methods
+from moorings_core.volumes.controllers.moves.state import own_name
+from moorings_core.volumes.planning.cluster_view import read_view
 
 from .move_scenes import Scene
 from .move_world import DRIVER, storage_class

@@ -10,13 +10,13 @@ import sys
 
 import pytest
 
-from moorings_core import problems
-from moorings_core.csi_sidecars.storage_capacity import CapacityController
+from moorings_core.base import problems
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.kernel import mounts
-from moorings_core.kubelet.csi.published_volume import PublishedVolume
-from moorings_core.kubelet.csi.volume_stats import VolumeStats
-from moorings_core.pod_network.peer_cache import PeerCache
-from moorings_core.protos import csi_pb2 as csi
+from moorings_core.kubernetes.csi_sidecars.storage_capacity import CapacityController
+from moorings_core.kubernetes.kubelet.csi.published_volume import PublishedVolume
+from moorings_core.kubernetes.kubelet.csi.volume_stats import VolumeStats
+from moorings_core.network.peer_cache import PeerCache
 from moorings_testing import until
 
 from .csi_cluster import Events
@@ -77,7 +77,7 @@ class Volumes:
 
 
 async def test_a_volume_that_is_mounted_is_asked_about_and_the_others_are_not(monkeypatch):
-    monkeypatch.setattr("moorings_core.kubelet.csi.volume_stats.SETTLE_SECONDS", 0.01)
+    monkeypatch.setattr("moorings_core.kubernetes.kubelet.csi.volume_stats.SETTLE_SECONDS", 0.01)
     mounted = Mounted()
     mounted.handles = ["one"]
     stats = VolumeStats(mounted, Volumes(), None)
@@ -105,7 +105,7 @@ class Judged(Mounted):
 
 
 async def test_an_abnormal_volume_is_a_problem_until_it_is_unmounted_or_recovers(monkeypatch):
-    monkeypatch.setattr("moorings_core.kubelet.csi.volume_stats.SETTLE_SECONDS", 0.01)
+    monkeypatch.setattr("moorings_core.kubernetes.kubelet.csi.volume_stats.SETTLE_SECONDS", 0.01)
     mounted = Judged()
     mounted.handles = ["one", "two"]
     async with asyncio.TaskGroup() as tasks:

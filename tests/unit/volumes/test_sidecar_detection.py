@@ -5,10 +5,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from moorings_core.csi_sidecars.driver_assignment import DriverAssignment
-from moorings_core.csi_sidecars.sidecar_detection import served_by
-from moorings_core.kubelet.csi.csi_driver_lister import CsiDriverLister
-from moorings_core.kubelet.csi.driver_registration import Driver
+from moorings_core.kubernetes.csi_sidecars.driver_assignment import DriverAssignment
+from moorings_core.kubernetes.csi_sidecars.sidecar_detection import served_by
+from moorings_core.kubernetes.kubelet.csi.csi_driver_lister import CsiDriverLister
+from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
 from moorings_testing import builders
 
 PLACE = "/var/lib/kubelet/plugins/d"

@@ -4,10 +4,10 @@ import asyncio
 
 import pytest
 
-from moorings_core.api.apiextensions import group_snapshot_crds, snapshot_crds
+from moorings_core.base.component_helpers.snapshot_classes import support_annotation
 from moorings_core.client.resources import CONFIG_MAPS, VOLUME_SNAPSHOT_CLASSES
-from moorings_core.component_helpers.snapshot_classes import support_annotation
 from moorings_core.config import cluster_map
+from moorings_core.kubernetes.api.apiextensions import group_snapshot_crds, snapshot_crds
 from moorings_core.ports.cluster import StorageConfig
 from moorings_core.swaps.storage.snapshot_classes import KINDS, SnapshotClasses, wanted_classes
 from moorings_testing.waiting import until

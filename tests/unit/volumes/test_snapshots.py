@@ -6,6 +6,7 @@ import base64
 
 import pytest
 
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.client.resources import (
     NAMESPACES,
     SECRETS,
@@ -13,7 +14,6 @@ from moorings_core.client.resources import (
     VOLUME_SNAPSHOT_CONTENTS,
     VOLUME_SNAPSHOTS,
 )
-from moorings_core.protos import csi_pb2 as csi
 from moorings_testing import until
 
 from .csi_cluster import DRIVER

@@ -5,12 +5,12 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from moorings_core.api.apiextensions import snapshot_crds
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, VOLUME_SNAPSHOT_CONTENTS
-from moorings_core.csi_sidecars.external_provisioner import INTENT, Provisioner
-from moorings_core.csi_sidecars.external_snapshotter import WORDS
-from moorings_core.csi_sidecars.reclaimer import PROVISIONED_BY, Reclaimer
-from moorings_core.csi_sidecars.snapshot_controller import SnapshotController
+from moorings_core.kubernetes.api.apiextensions import snapshot_crds
+from moorings_core.kubernetes.csi_sidecars.external_provisioner import INTENT, Provisioner
+from moorings_core.kubernetes.csi_sidecars.external_snapshotter import WORDS
+from moorings_core.kubernetes.csi_sidecars.reclaimer import PROVISIONED_BY, Reclaimer
+from moorings_core.kubernetes.csi_sidecars.snapshot_controller import SnapshotController
 from moorings_testing import claim
 
 

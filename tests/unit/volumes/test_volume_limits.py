@@ -3,11 +3,11 @@
 import asyncio
 from pathlib import Path
 
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.client.resources import CSI_DRIVERS, CSI_NODES, NODES
-from moorings_core.kubelet.csi.csi_driver_lister import CsiDriverLister
-from moorings_core.kubelet.csi.driver_registration import Driver, PluginWatcher
-from moorings_core.kubelet.csi.volume_limits import VolumeLimits
-from moorings_core.protos import csi_pb2 as csi
+from moorings_core.kubernetes.kubelet.csi.csi_driver_lister import CsiDriverLister
+from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver, PluginWatcher
+from moorings_core.kubernetes.kubelet.csi.volume_limits import VolumeLimits
 from moorings_testing import until
 
 

@@ -5,17 +5,18 @@ from datetime import UTC, datetime
 import pytest
 from click.testing import CliRunner
 
+from moorings_core.base.command_errors import SwapTimeout
 from moorings_core.cli.volume import volume as command
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUMES, VOLUME_MOVES
-from moorings_core.command_errors import SwapTimeout
-from moorings_core.component_helpers.volume_moves import is_former
-from moorings_core.controllers.volumes.moves.preflight import Refused
-from moorings_core.controllers.volumes.stranded_volumes import StrandedVolumeController
 from moorings_core.health.snapshot import Snapshot
 from moorings_core.health.volume_findings import stranded_volumes
-from moorings_core.operations.volumes import following, forgetting, verbs
-from moorings_core.operations.volumes.former_volumes import forget, former_volumes
-from moorings_core.swaps.storage.cluster_view import read_view
+from moorings_core.kubernetes.controllers.volumes.stranded_volumes import StrandedVolumeController
+from moorings_core.swaps.storage import forgetting
+from moorings_core.volumes.commands import following, verbs
+from moorings_core.volumes.commands.former_volumes import forget, former_volumes
+from moorings_core.volumes.controllers.moves.preflight import Refused
+from moorings_core.volumes.planning.cluster_view import read_view
+from moorings_core.volumes.volume_moves import is_former
 
 from .move_scenes import DATA, Scene, on_node
 

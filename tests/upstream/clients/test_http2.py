@@ -7,10 +7,10 @@ from contextlib import aclosing
 
 import pytest
 
+from moorings_core.base.pki.authority import Authority
 from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import Credentials
 from moorings_core.client.resources import CONFIG_MAPS
-from moorings_core.pki.authority import Authority
 from tests.bench import bench_watches
 from tests.differential import peers
 from tests.e2e.access.server_process import Server

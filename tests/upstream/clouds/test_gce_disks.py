@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from moorings_core.kubelet.csi.client import CsiClient, CsiError
-from moorings_core.protos import csi_pb2 as csi
+from moorings_core.base.protos import csi_pb2 as csi
+from moorings_core.kubernetes.kubelet.csi.client import CsiClient, CsiError
 from moorings_labs.clouds.gce import OWNER, GceDouble
 
 from .gce_programs import Program, cloud_config

@@ -16,8 +16,8 @@ sys.path.insert(0, str(Path(__file__).parents[2] / "netns/cni"))
 from cni_support import Fabric, Node, Pod, until
 
 import moorings_testing
+from moorings_core.base.pki.authority import Authority
 from moorings_core.kernel.namespaces import call_in
-from moorings_core.pki.authority import Authority
 from tests.differential import peers
 from tests.differential.peers import Request
 from tests.support.traffic import Echo, ask_tcp, ask_udp

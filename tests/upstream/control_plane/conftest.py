@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from moorings_core.pki.authority import Authority
-from moorings_core.pki.kubeconfig import kubeconfig
+from moorings_core.base.pki.authority import Authority
+from moorings_core.base.pki.kubeconfig import kubeconfig
 from moorings_labs import layout as layouts
 from moorings_labs.cluster import Cluster
 from moorings_labs.pytest_plugin import MOORINGS, Watchdog, take_down

@@ -14,8 +14,8 @@ import traceback
 from contextlib import asynccontextmanager
 from pathlib import Path
 
-from moorings_core.kubelet.csi.client import CsiClient, CsiError
-from moorings_core.protos import csi_pb2 as csi
+from moorings_core.base.protos import csi_pb2 as csi
+from moorings_core.kubernetes.kubelet.csi.client import CsiClient, CsiError
 from tests.ceph.kernel_clients import MOUNT, ask, connect, isolated, outside
 from tests.ceph.loopback_ceph import MIB, write
 from tests.vm import machine, nfs_server, packages

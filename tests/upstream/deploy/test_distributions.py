@@ -6,8 +6,8 @@ csi-driver-host-path, issue 32.
 
 import pytest
 
-from moorings_core.component_helpers.node_affinity import is_selected
-from moorings_core.component_helpers.tolerations import Tolerations
+from moorings_core.base.component_helpers.node_affinity import is_selected
+from moorings_core.base.component_helpers.tolerations import Tolerations
 
 from .images import render
 from .test_templates import GCE, MONITORS, NETWORK, storage

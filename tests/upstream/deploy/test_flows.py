@@ -18,8 +18,8 @@ from cni_support import Fabric, until
 
 import moorings_testing
 from moorings_cni.flows.aggregated_api import API_PORT, GROUP_PATH, NODE_PORT
+from moorings_core.base.pki.authority import Authority
 from moorings_core.kernel.namespaces import call_in
-from moorings_core.pki.authority import Authority
 from tests.differential import peers
 from tests.upstream.control_plane.programs import token_kubeconfig
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import yaml
 
-from moorings_core.pki.authority import Authority
+from moorings_core.base.pki.authority import Authority
 from moorings_labs import layout
 from moorings_labs.cluster import Cluster, run
 from moorings_labs.image.image_archive import Image, write_archive

@@ -10,8 +10,8 @@ from collections import Counter
 
 import pytest
 
+from moorings_core.base.values.quantity import parse
 from moorings_core.ports.objects import Object
-from moorings_core.values.quantity import parse
 from tests.differential import peers
 from tests.unit.scheduler.dynamic_resources.random_cases import Cases, answer
 

@@ -16,8 +16,8 @@ from typing import Any
 import pytest
 
 import moorings_testing
+from moorings_core.base.pki.authority import Authority
 from moorings_core.kernel.namespaces import call_in
-from moorings_core.pki.authority import Authority
 from moorings_testing import netlab
 from tests.differential import peers
 from tests.support.token_kubeconfig import KUBECONFIG

@@ -10,8 +10,8 @@ import pytest
 
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NAMESPACES, NODES, PODS, SERVICE_ACCOUNTS, SERVICES
-from moorings_core.scheduler.configuration import configuration
-from moorings_core.scheduler.offline import OfflineScheduler
+from moorings_core.kubernetes.scheduler.configuration import configuration
+from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
 from moorings_testing import until
 from tests.bench import scheduler_planes
 from tests.bench.api_servers import built

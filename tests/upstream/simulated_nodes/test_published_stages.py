@@ -9,14 +9,14 @@ import pytest
 import yaml
 
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
+from moorings_core.kubernetes.simulated_nodes.addresses import NodeAddresses
+from moorings_core.kubernetes.simulated_nodes.driver import OtherWrite
+from moorings_core.kubernetes.simulated_nodes.kinds import Kinds, built_in_kinds
+from moorings_core.kubernetes.simulated_nodes.pod_status import is_true
+from moorings_core.kubernetes.simulated_nodes.stage_loading import load_stages
+from moorings_core.kubernetes.simulated_nodes.stages import steps, templates
+from moorings_core.kubernetes.simulated_nodes.stages.queries import Queries
 from moorings_core.ports.client import Delete
-from moorings_core.simulated_nodes.addresses import NodeAddresses
-from moorings_core.simulated_nodes.driver import OtherWrite
-from moorings_core.simulated_nodes.kinds import Kinds, built_in_kinds
-from moorings_core.simulated_nodes.pod_status import is_true
-from moorings_core.simulated_nodes.stage_loading import load_stages
-from moorings_core.simulated_nodes.stages import steps, templates
-from moorings_core.simulated_nodes.stages.queries import Queries
 from moorings_testing import pod
 from tests.unit.simulated_nodes.support import in_phase, only, ready, seen, simulating
 from tests.upstream.control_plane.conftest import need

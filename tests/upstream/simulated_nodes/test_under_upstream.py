@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from moorings_core.pki.authority import Authority
+from moorings_core.base.pki.authority import Authority
 from moorings_labs.pytest_plugin import MOORINGS
 from tests.differential import peers
 from tests.upstream.control_plane.conftest import Upstream, need

@@ -10,14 +10,14 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core.api.server import ApiServer, ServerOptions
+from moorings_core.base.pki.jwt_keys import TokenSigner
+from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, NODES, PODS, SERVICE_ACCOUNTS, SERVICES
-from moorings_core.kubelet.csi.client import CsiClient, is_listening
-from moorings_core.pki.jwt_keys import TokenSigner
+from moorings_core.clusters.keys.certificates import ServerCertificates, prepare_pki
+from moorings_core.kubernetes.api.server import ApiServer, ServerOptions
+from moorings_core.kubernetes.kubelet.csi.client import CsiClient, is_listening
+from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.protos import csi_pb2 as csi
-from moorings_core.server.certificates import ServerCertificates, prepare_pki
-from moorings_core.store.memory import MemoryStore
 from moorings_labs.image.image_archive import DEMO
 from moorings_testing import builders, until
 from tests.upstream.deploy.images import render

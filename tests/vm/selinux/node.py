@@ -14,12 +14,12 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from moorings_core.cri.messages import container_config, sandbox_config
-from moorings_core.cri.remote_runtime import CriRuntime
-from moorings_core.kubelet.container_spec import container_spec, sandbox_spec
+from moorings_core.base.protos import cri_pb2 as cri
+from moorings_core.kubernetes.cri.messages import container_config, sandbox_config
+from moorings_core.kubernetes.cri.remote_runtime import CriRuntime
+from moorings_core.kubernetes.kubelet.container_spec import container_spec, sandbox_spec
 from moorings_core.ports.objects import Object
 from moorings_core.ports.runtime import MountSpec, SandboxSpec
-from moorings_core.protos import cri_pb2 as cri
 from moorings_labs.image.image_archive import DEMO, Image, write_archive
 from moorings_testing import until
 from tests.vm import machine

@@ -4,7 +4,7 @@ import argparse
 import asyncio
 from pathlib import Path
 
-from moorings_core.kubelet.csi.client import CsiClient
+from moorings_core.kubernetes.kubelet.csi.client import CsiClient
 
 
 async def main() -> None:

@@ -9,7 +9,7 @@ from typing import TypeVar
 from moorings_cloud.aws.client import Api
 from moorings_cloud.engine.errors import AccessDenied, CloudError, ResourceNotFound
 from moorings_cloud.engine.infrastructure import RETRY
-from moorings_core.polling import Attempts
+from moorings_core.base.polling import Attempts
 from moorings_core.ports.cluster import ClusterConfig
 
 T = TypeVar("T")

@@ -13,8 +13,8 @@ from moorings_cloud.engine.errors import AccessDenied, CloudError, ResourceInUse
 from moorings_cloud.gce.api import Api, load_credentials
 from moorings_cloud.gce.api_errors import ApiDisabled
 from moorings_cloud.gce.paths import Json, last
-from moorings_core.backoff import Backoff
-from moorings_core.polling import Attempts
+from moorings_core.base.backoff import Backoff
+from moorings_core.base.polling import Attempts
 
 T = TypeVar("T")
 COMPUTE, IAM, RESOURCE_MANAGER = "compute", "iam", "cloudresourcemanager"

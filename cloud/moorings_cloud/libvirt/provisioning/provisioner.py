@@ -18,9 +18,9 @@ from moorings_cloud.libvirt.machine_definition import REPORT_SERIAL
 from moorings_cloud.libvirt.machines import SHUTDOWN_SECONDS, LibvirtMachines, NewMachine
 from moorings_cloud.libvirt.provider import NAME, LibvirtProvider
 from moorings_cloud.metal.pools import parse_pools
+from moorings_core.base.values import quantity
 from moorings_core.ports.machines import PoolConfig
 from moorings_core.ports.provisioning import CloudResource, ClusterSettings, Machine, MachineState, ProvisioningContext
-from moorings_core.values import quantity
 
 from . import marker
 from .blueprint import TYPE, Blueprint

@@ -10,11 +10,11 @@ import asyncio
 import base64
 from collections.abc import Mapping
 
-from moorings_core import problems
-from moorings_core.backoff import Backoff
+from moorings_core.base import problems
+from moorings_core.base.backoff import Backoff
+from moorings_core.base.log import get_logger
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import SECRETS
-from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Key

@@ -6,11 +6,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from moorings_cloud.metal.bgp import Neighbor
-from moorings_core.addresses import parse_address
-from moorings_core.bird.sessions import parse_config
+from moorings_core.base.addresses import parse_address
+from moorings_core.base.scheme.selectors import LabelSelector, from_label_selector
+from moorings_core.base.values.durations import parse_duration
+from moorings_core.network.bird.sessions import parse_config
 from moorings_core.ports.objects import Object
-from moorings_core.scheme.selectors import LabelSelector, from_label_selector
-from moorings_core.values.durations import parse_duration
 
 BGP_PORT = 179
 HOLD_SECONDS = 90

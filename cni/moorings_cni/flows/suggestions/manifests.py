@@ -11,8 +11,8 @@ import yaml
 
 from moorings_cni.network_policy.audit import ANNOTATION
 from moorings_cni.network_policy.model import EGRESS, INGRESS
+from moorings_core.base.terminal.output import printable
 from moorings_core.ports.objects import Object
-from moorings_core.terminal.output import printable
 
 from .rules import GATEWAY, Peer, Rules, Suggestion
 from .workloads import Workload

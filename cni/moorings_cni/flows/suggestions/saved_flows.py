@@ -7,7 +7,7 @@ import re
 from typing import IO
 
 from moorings_cni.network_policy.model import UNREADABLE
-from moorings_core import text_files
+from moorings_core.base import text_files
 from moorings_core.ports.errors import MooringsError
 
 from .traffic import Traffic

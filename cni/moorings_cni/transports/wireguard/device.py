@@ -6,13 +6,13 @@ import time
 from collections.abc import Sequence
 
 from moorings_cni import wireguard_links
+from moorings_core.base.log import get_logger
+from moorings_core.base.polling import Attempts
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Link
 from moorings_core.kernel.wireguard import module
 from moorings_core.kernel.wireguard.control import PATIENCE, Control
 from moorings_core.kernel.wireguard.settings import PeerSettings, Settings
-from moorings_core.log import get_logger
-from moorings_core.polling import Attempts
 from moorings_core.ports.network import NetworkError
 
 from . import handshakes, peer_plan

@@ -8,7 +8,7 @@ from ipaddress import ip_address
 from moorings_cni import routes
 from moorings_cni.wireguard_annotations import announced_mtu, uint16
 from moorings_cni.wireguard_links import PORT
-from moorings_core.addresses import parse_address
+from moorings_core.base.addresses import parse_address
 from moorings_core.kernel.wireguard.settings import Endpoint
 from moorings_core.ports.network import WIREGUARD_PORT, Peer
 from moorings_core.ports.sites import BEHIND_NAT, WIREGUARD_ENDPOINT

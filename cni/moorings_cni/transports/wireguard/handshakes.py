@@ -12,9 +12,9 @@ from __future__ import annotations
 import time
 from collections.abc import Collection
 
+from moorings_core.base.log import get_logger
 from moorings_core.kernel.wireguard.control import Control
 from moorings_core.kernel.wireguard.settings import PeerSettings, Settings
-from moorings_core.log import get_logger
 
 from . import peer_plan
 

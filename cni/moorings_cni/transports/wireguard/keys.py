@@ -7,9 +7,9 @@ from base64 import b64decode, b64encode
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
+from moorings_core.base.log import get_logger
 from moorings_core.kernel.wireguard.settings import KEY_BYTES
-from moorings_core.log import get_logger
 from moorings_core.ports.network import NetworkError
 
 log = get_logger(__name__)

@@ -11,7 +11,7 @@ from ipaddress import ip_address, ip_network
 from moorings_cni import routes, wireguard_links
 from moorings_cni.transports.unreachable import MAX_NAMED
 from moorings_cni.uplink import Uplink
-from moorings_core import problems
+from moorings_core.base import problems
 from moorings_core.kernel.rtnetlink import Link, Route
 from moorings_core.kernel.rtnetlink.objects import MAIN
 from moorings_core.kernel.wireguard.settings import PeerSettings

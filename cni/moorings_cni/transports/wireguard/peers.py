@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from ipaddress import ip_network
 
 from moorings_cni import routes
-from moorings_core.addresses import Network
+from moorings_core.base.addresses import Network
 from moorings_core.kernel.wireguard.settings import Endpoint
-from moorings_core.pod_network.announcements import listed
+from moorings_core.network.announcements import listed
 from moorings_core.ports.network import ACCEPTS, WIREGUARD_KEY, Peer
 
 from . import keys

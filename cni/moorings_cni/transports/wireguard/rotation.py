@@ -6,14 +6,14 @@ import asyncio
 import uuid
 from collections.abc import AsyncIterator, Sequence
 
+from moorings_core.base.terminal.plan_review import TEXT_PREVIEW, Preview
+from moorings_core.base.terminal.plans import Method, PlanStep
 from moorings_core.client.resources import NODES
-from moorings_core.pod_network.announcements import view_of
+from moorings_core.network.announcements import view_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.network import ERROR, WIREGUARD_KEY, WIREGUARD_ROTATION, NetworkError
 from moorings_core.ports.objects import Object, annotation_of, name_of
 from moorings_core.ports.simulation import REAL_NODES
-from moorings_core.terminal.plan_review import TEXT_PREVIEW, Preview
-from moorings_core.terminal.plans import Method, PlanStep
 
 POLL_SECONDS = 0.1
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from moorings_core.dns_answers import DnsAnswer
+from moorings_core.base.dns_answers import DnsAnswer
 
 observers: set[Callable[[DnsAnswer], None]] = set()
 """Called for every client's answer that has addresses. Empty while nobody watches flows"""

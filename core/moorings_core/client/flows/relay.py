@@ -10,8 +10,8 @@ from contextlib import aclosing, suppress
 
 import orjson
 
-from moorings_core.backoff import Backoff
-from moorings_core.http.message import Request, Response
+from moorings_core.base.backoff import Backoff
+from moorings_core.base.http.message import Request, Response
 from moorings_core.ports.errors import ApiError, BadRequest, MethodNotAllowed, TooManyRequests
 from moorings_core.ports.flows import HEARTBEAT_SECONDS
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import contextmanager
 
-from moorings_core.http.message import Request, Response
+from moorings_core.base.http.message import Request, Response
 from moorings_core.ports.errors import ServiceUnavailable
 
 from .selection import Selection

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from ipaddress import ip_address, ip_network
 from itertools import islice
 
-from moorings_core.addresses import family_of
+from moorings_core.base.addresses import family_of
 
 from . import names
 from .inventory import Party, Untraceable

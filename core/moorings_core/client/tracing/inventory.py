@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Literal
 
-from moorings_core.addresses import family_of, parse_address
+from moorings_core.base.addresses import family_of, parse_address
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.gateway import SERVED_PORTS, SOURCE_ADDRESSES
 from moorings_core.ports.objects import Key, Object, annotation_of, key_of, name_of

@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from moorings_core.addresses import family_of, parse_address
+from moorings_core.base.addresses import family_of, parse_address
 from moorings_core.ports.dns import SERVICE_NAME
 from moorings_core.ports.objects import Key, Object, key_of, labels_of
 

@@ -9,8 +9,8 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import Any, Literal, NamedTuple, Protocol
 
+from moorings_core.base.entry_points import entry_points
 from moorings_core.client.http import HttpClient
-from moorings_core.entry_points import entry_points
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Key

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from ipaddress import ip_network
 from typing import NamedTuple
 
-from moorings_core.addresses import Network
+from moorings_core.base.addresses import Network
 
 KEY_BYTES = 32
 

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from moorings_core import file_lock, programs
+from moorings_core.base import file_lock, programs
 from moorings_core.kernel.open_file_limit import with_initial_limit
 
 from .control import PATIENCE, Control

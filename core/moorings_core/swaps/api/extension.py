@@ -1,8 +1,8 @@
 """Registers the kind BackendSwap and its guard with the API server."""
 
-from moorings_core.api.access.backend_swap_guard import DEFINITIONS, SWAPS, BackendSwapGuard
-from moorings_core.api.admission.extensions import ApiExtension
-from moorings_core.api.apiextensions import backend_swap_crd
+from moorings_core.kubernetes.api.admission.extensions import ApiExtension
+from moorings_core.swaps.api import backend_swap_crd
+from moorings_core.swaps.api.backend_swap_guard import DEFINITIONS, SWAPS, BackendSwapGuard
 
 EXTENSION = ApiExtension(
     definitions=(backend_swap_crd.objects,),

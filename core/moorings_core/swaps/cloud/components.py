@@ -8,6 +8,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 
+from moorings_core.base.supervise import Run
 from moorings_core.client.cloud_view import CloudView
 from moorings_core.config.backend_calls import call_backend, rehearse_create, run_component
 from moorings_core.config.backends import create, load
@@ -15,7 +16,6 @@ from moorings_core.ports.backend import Component
 from moorings_core.ports.cluster import CloudConfig
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.server import ServerContext
-from moorings_core.supervise import Run
 from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.follower import Assignment
 

@@ -7,10 +7,10 @@ import time
 from collections.abc import Sequence
 from contextlib import suppress
 
+from moorings_core.base.log import get_logger
 from moorings_core.client.cloud_view import LEFT, addresses_by_cloud, is_left
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import SERVICES
-from moorings_core.log import get_logger
 from moorings_core.ports.client import Client, Patch
 from moorings_core.ports.cloud import ready_condition
 from moorings_core.ports.errors import ApiError

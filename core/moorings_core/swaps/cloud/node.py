@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Hashable
 from functools import partial
 
+from moorings_core.base.supervise import ChangingComponents, Run
 from moorings_core.config.cloud_choice import CloudChoice, read_choice
 from moorings_core.ports.cluster import CloudConfig
 from moorings_core.ports.errors import reason_of
 from moorings_core.ports.node import NodeContext
-from moorings_core.supervise import ChangingComponents, Run
 from moorings_core.swaps.directives import Stage
 from moorings_core.swaps.follower import Assignment, SwapFollower
 

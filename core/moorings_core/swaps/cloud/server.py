@@ -11,6 +11,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
+from moorings_core.base.supervise import ChangingComponents, Run, supervise
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config.backend_calls import await_backend
 from moorings_core.config.cloud_choice import LEAVING, CloudChoice, read_choice, written_list
@@ -21,7 +22,6 @@ from moorings_core.ports.cloud import OwnsResources
 from moorings_core.ports.cluster import CloudConfig, NetworkConfig
 from moorings_core.ports.errors import Conflict
 from moorings_core.ports.server import ServerContext
-from moorings_core.supervise import ChangingComponents, Run, supervise
 from moorings_core.swaps.directives import Stage
 from moorings_core.swaps.follower import Assignment, SwapFollower
 from moorings_core.swaps.node_loop import cancel_tasks

@@ -9,6 +9,7 @@ from collections.abc import Collection
 from contextlib import suppress
 from ipaddress import ip_address, ip_network
 
+from moorings_core.base.scheme.selectors import from_label_selector
 from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import CLUSTER_NETWORK_POLICIES, NAMESPACES, NETWORK_POLICIES, PODS
 from moorings_core.ports.client import Client
@@ -16,7 +17,6 @@ from moorings_core.ports.dns import NAMESPACE
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.losses import ObjectName
 from moorings_core.ports.objects import Object, key_of, labels_of
-from moorings_core.scheme.selectors import from_label_selector
 
 from .kube_dns import PodServer
 

@@ -10,8 +10,8 @@ from collections.abc import Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 
+from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.client.resources import ENDPOINT_SLICES, ENDPOINTS, PODS, SERVICES
-from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.ports import dns
 from moorings_core.ports.client import Client
 from moorings_core.ports.dns import MANAGED_BY, NAME, NAMESPACE, SERVICE_NAME, SLICE_CONTROLLER, EndpointRole

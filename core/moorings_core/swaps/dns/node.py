@@ -13,12 +13,12 @@ from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
+from moorings_core.base.component_helpers import dns_standby
+from moorings_core.base.polling import Attempts
 from moorings_core.client.resources import ENDPOINT_SLICES
-from moorings_core.component_helpers import dns_standby
 from moorings_core.config import backends
 from moorings_core.config.backend_calls import call_backend, rehearse_create
 from moorings_core.config.resolv_conf import Upstream
-from moorings_core.polling import Attempts
 from moorings_core.ports import dns
 from moorings_core.ports.backend import EXTERNAL_NAMES, Component
 from moorings_core.ports.dns import EndpointRole, ReconfigurableDns, StandbyDns

@@ -15,20 +15,20 @@ from functools import partial
 from itertools import count
 from pathlib import Path
 
-from moorings_core import atomic_files, problems
-from moorings_core.backoff import Backoff
+from moorings_core.base import atomic_files, problems
+from moorings_core.base.backoff import Backoff
+from moorings_core.base.log import get_logger
+from moorings_core.base.supervise import in_own_task, supervise, until
 from moorings_core.client.resources import NODES
 from moorings_core.config import backends
 from moorings_core.config.backend_calls import await_backend, call_backend, rehearse_create
 from moorings_core.kernel import sysctl
-from moorings_core.log import get_logger
 from moorings_core.ports.backend import Component
 from moorings_core.ports.cluster import GatewayConfig
 from moorings_core.ports.errors import ApiError, MooringsError, first_cause, reason_of
 from moorings_core.ports.gateway import RUN_DIRECTORY, SERVED_PORTS, SwappableNode, selects
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import labels_of
-from moorings_core.supervise import in_own_task, supervise, until
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.directives import Stage

@@ -8,12 +8,12 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
+from moorings_core.base.supervise import ChangingComponents, Run
 from moorings_core.config.backend_calls import call_backend, run_component
 from moorings_core.config.backends import create, load
 from moorings_core.ports.client import Client
 from moorings_core.ports.gateway import SwappableController
 from moorings_core.ports.server import ServerContext
-from moorings_core.supervise import ChangingComponents, Run
 from moorings_core.swaps.follower import Assignment, SwapFollower
 
 from .standby import standby_parameters

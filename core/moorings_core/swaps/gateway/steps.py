@@ -7,7 +7,7 @@ import re
 from contextlib import suppress
 from functools import partial
 
-from moorings_core.addresses import parse_address
+from moorings_core.base.addresses import parse_address
 from moorings_core.client.resources import SERVICES
 from moorings_core.config.backend_calls import call_backend, rehearse_create
 from moorings_core.config.backends import create, load

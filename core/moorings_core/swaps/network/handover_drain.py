@@ -8,7 +8,7 @@ from moorings_core.client import drain
 from moorings_core.client.last_replicas import LastReplicas
 from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import NODES, PODS
-from moorings_core.controllers.controller_ref import controller_of
+from moorings_core.kubernetes.controllers.controller_ref import controller_of
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object, annotations_of
 from moorings_core.swaps.directives import runs_port

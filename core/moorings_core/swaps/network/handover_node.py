@@ -12,11 +12,11 @@ from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppres
 from dataclasses import replace
 from functools import partial
 
-from moorings_core import atomic_files, problems
+from moorings_core.base import atomic_files, problems
 from moorings_core.client.resources import NODES
 from moorings_core.config import backends
 from moorings_core.config.backend_calls import call_backend
-from moorings_core.pod_network.transport_keeper import TransportKeeper, create_transport
+from moorings_core.network.transport_keeper import TransportKeeper, create_transport
 from moorings_core.ports.backend import EXTERNAL_NAMES, Preflight
 from moorings_core.ports.errors import ApiError, MooringsError, reason_of
 from moorings_core.ports.gateway import RECOGNIZED

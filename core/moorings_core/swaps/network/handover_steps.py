@@ -8,7 +8,7 @@ from contextlib import suppress
 from functools import partial
 from typing import TypeVar
 
-from moorings_core.component_helpers.node_conditions import is_ready
+from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.losses import Waiver

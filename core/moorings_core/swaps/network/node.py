@@ -12,8 +12,8 @@ from typing import Any
 from moorings_core.client.cluster_file_informer import cluster_file_informer
 from moorings_core.config import backends
 from moorings_core.config.backend_calls import call_backend
-from moorings_core.pod_network.transport_calls import CALL_SECONDS
-from moorings_core.pod_network.transport_keeper import TransportKeeper, create_transport
+from moorings_core.network.transport_calls import CALL_SECONDS
+from moorings_core.network.transport_keeper import TransportKeeper, create_transport
 from moorings_core.ports.backend import Preflight
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.errors import reason_of

@@ -7,16 +7,16 @@ import shlex
 from collections.abc import Callable, Collection, Coroutine, Mapping
 from contextlib import suppress
 
+from moorings_core.base.component_helpers.node_conditions import is_ready
+from moorings_core.base.component_helpers.probe_pods import SERVE, STAY, addresses_of, default_image, last_words, probe_spec, url_of
+from moorings_core.base.polling import Attempts
+from moorings_core.base.supervise import in_own_task
 from moorings_core.client.resources import BACKEND_SWAPS, PODS, SERVICES
 from moorings_core.client.warning_events import last_warning
-from moorings_core.component_helpers.node_conditions import is_ready
-from moorings_core.component_helpers.probe_pods import SERVE, STAY, addresses_of, default_image, last_words, probe_spec, url_of
 from moorings_core.config.cluster_map import NAMESPACE
-from moorings_core.polling import Attempts
 from moorings_core.ports.errors import ApiError, Conflict, NotFound, first_cause
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Object, is_deleting, name_of, uid_of
-from moorings_core.supervise import in_own_task
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Section

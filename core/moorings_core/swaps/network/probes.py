@@ -15,9 +15,9 @@ from typing import NamedTuple
 
 from moorings_core.config.backend_calls import await_backend
 from moorings_core.kernel import rtnetlink
-from moorings_core.pod_network.probe_pod import Ping, ProbePod, echo, probe_addresses
-from moorings_core.pod_network.transport_calls import CALL_SECONDS
-from moorings_core.pod_network.transport_keeper import TransportKeeper
+from moorings_core.network.probe_pod import Ping, ProbePod, echo, probe_addresses
+from moorings_core.network.transport_calls import CALL_SECONDS
+from moorings_core.network.transport_keeper import TransportKeeper
 from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError, Peer, StandbyTransport, Transport
 from moorings_core.ports.node import NodeContext
 from moorings_core.swaps.directives import follows_directives

@@ -5,8 +5,8 @@ from __future__ import annotations
 import secrets
 from collections.abc import Mapping
 
+from moorings_core.base.component_helpers.probe_pods import HTTP_PORT
 from moorings_core.client.resources import ENDPOINT_SLICES, SERVICES
-from moorings_core.component_helpers.probe_pods import HTTP_PORT
 from moorings_core.ports import dns
 from moorings_core.ports.errors import Forbidden
 from moorings_core.swaps.backend_swap import SwapFailed

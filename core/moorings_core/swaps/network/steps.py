@@ -11,10 +11,10 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
+from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.client.paging import all_of
 from moorings_core.client.resources import PODS
-from moorings_core.component_helpers.node_conditions import is_ready
-from moorings_core.pod_network.announcements import view_of
+from moorings_core.network.announcements import view_of
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.network import ERROR
 from moorings_core.ports.objects import Object, annotation_of, condition_of, is_deleting

@@ -13,10 +13,10 @@ from dataclasses import dataclass, replace
 from functools import partial
 from ipaddress import ip_network
 
+from moorings_core.base.log import get_logger
 from moorings_core.client.resources import NODES
 from moorings_core.config import backends
 from moorings_core.config.backend_calls import STOP_SECONDS, call_backend, rehearse_create
-from moorings_core.log import get_logger
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.errors import ApiError, first_cause, reason_of
 from moorings_core.ports.node import NodeContext

@@ -8,15 +8,15 @@ from contextlib import ExitStack, closing, suppress
 from functools import partial
 from ipaddress import ip_address
 
+from moorings_core.base.threads import run_to_completion
 from moorings_core.client.resources import NODES
 from moorings_core.kernel.rtnetlink import RtnetlinkError
-from moorings_core.pod_network import peers
-from moorings_core.pod_network.announcements import view_of
-from moorings_core.pod_network.probe_pod import ProbePod, probe_addresses
+from moorings_core.network import peers
+from moorings_core.network.announcements import view_of
+from moorings_core.network.probe_pod import ProbePod, probe_addresses
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.proxy import ProxyError
 from moorings_core.swaps.probing import PROBE_SECONDS, probe_failure
-from moorings_core.threads import run_to_completion
 
 from .probe import PORT
 

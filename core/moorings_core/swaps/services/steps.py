@@ -6,8 +6,8 @@ import shlex
 from contextlib import suppress
 from functools import partial
 
+from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.client.resources import BACKEND_SWAPS, ENDPOINT_SLICES, SERVICES
-from moorings_core.component_helpers.node_conditions import is_ready
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.dns import NAMESPACE, SERVICE_NAME
 from moorings_core.ports.errors import AlreadyExists, NotFound

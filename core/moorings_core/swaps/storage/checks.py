@@ -7,23 +7,23 @@ import json
 from collections.abc import Sequence
 from importlib import import_module
 
+from moorings_core.base.component_helpers.csi_nodes import drivers_by_node
 from moorings_core.client.resources import CONFIG_MAPS, CSI_NODES, VOLUME_ATTACHMENTS
-from moorings_core.component_helpers.csi_nodes import drivers_by_node
 from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.config.storage_choice import OF_CSI_DRIVER
-from moorings_core.controllers.framework import View
-from moorings_core.controllers.volumes.moves.preflight import Refused, check_new_volume, check_pods, is_ephemeral, source_of
+from moorings_core.kubernetes.controllers.framework import View
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import reason_of
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.storage import is_controlled_by_server
 from moorings_core.swaps.backend_swap import SwapFailed, waivers_of
+from moorings_core.volumes.controllers.moves.preflight import Refused, check_new_volume, check_pods, is_ephemeral, source_of
+from moorings_core.volumes.planning import moves
+from moorings_core.volumes.planning.cluster_view import listed, read_view
 
-from . import moves
 from .class_objects import find_helper
 from .class_plan import CARRIED_OVER, OF_VOLUMES
-from .cluster_view import listed, read_view
 from .drift import stale_claims
 from .leftovers import drivers_with_data
 from .namespace_checks import secret_refusals

@@ -8,18 +8,18 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import PODS, VOLUME_MOVES
-from moorings_core.component_helpers.volume_moves import COPYING, FAILED, GROUP, PENDING, RESUMING, SWAP, phase_of
-from moorings_core.controllers import timestamps
-from moorings_core.controllers.volumes.moves.start import is_over
+from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Key, Object, annotation_of, key_of, labels_of, name_of, uid_of
 from moorings_core.swaps.run import SwapRun
+from moorings_core.volumes.controllers.moves.start import is_over
+from moorings_core.volumes.planning import moves
+from moorings_core.volumes.planning.claim_groups import claim_groups
+from moorings_core.volumes.planning.cluster_view import listed
+from moorings_core.volumes.volume_moves import COPYING, FAILED, GROUP, PENDING, RESUMING, SWAP, phase_of
 
-from . import moves
-from .claim_groups import claim_groups
 from .class_objects import delete_exactly
-from .cluster_view import listed
 from .drift import BoundClaim, annotate_volume
 
 POLL_SECONDS = 0.1

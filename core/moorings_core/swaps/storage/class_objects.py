@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from contextlib import suppress
 
-from moorings_core.api.bootstrap import DEFAULT_CLASS
+from moorings_core.base.component_helpers import class_secrets
+from moorings_core.base.component_helpers.storage_class import DEFAULT, is_default
 from moorings_core.client.resources import CSI_DRIVERS, STORAGE_CLASSES
-from moorings_core.component_helpers import class_secrets
-from moorings_core.component_helpers.storage_class import DEFAULT, is_default
 from moorings_core.config.storage_choice import OF_CLASS
+from moorings_core.kubernetes.api.bootstrap import DEFAULT_CLASS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object, Resource, annotations_of, labels_of

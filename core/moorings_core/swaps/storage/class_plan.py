@@ -6,9 +6,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
 
-from moorings_core.api.bootstrap import storage_objects
-from moorings_core.component_helpers.storage_class import DEFAULT
+from moorings_core.base.component_helpers.storage_class import DEFAULT
 from moorings_core.config.storage_choice import OF_CLASS
+from moorings_core.kubernetes.api.bootstrap import storage_objects
 from moorings_core.ports.cluster import StorageConfig
 from moorings_core.ports.objects import Object
 

@@ -10,14 +10,14 @@ from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 
+from moorings_core.base.supervise import until
 from moorings_core.config.backend_calls import call_backend, rehearse, run_component
 from moorings_core.config.backends import BrokenBackend, registered
-from moorings_core.kubelet.csi.client import CsiClient, is_listening
-from moorings_core.kubelet.csi.driver_registration import Driver, describe_controller
+from moorings_core.kubernetes.kubelet.csi.client import CsiClient, is_listening
+from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver, describe_controller
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.storage import ControlledFromServer, ControllerContext
-from moorings_core.supervise import until
 
 from .driver_set import NodeDriver
 

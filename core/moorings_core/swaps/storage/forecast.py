@@ -7,12 +7,11 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
+from moorings_core.base.component_helpers.snapshot_classes import is_generated
+from moorings_core.base.component_helpers.storage_class import asks_for_class, class_of
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, VOLUME_SNAPSHOT_CLASSES, VOLUME_SNAPSHOT_CONTENTS
-from moorings_core.component_helpers.snapshot_classes import is_generated
-from moorings_core.component_helpers.storage_class import asks_for_class, class_of
 from moorings_core.config.backend_calls import call_backend
 from moorings_core.config.parameters import capabilities
-from moorings_core.controllers.volumes.moves.preflight import driver_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Forbidden
 from moorings_core.ports.losses import Forecast, Loss, LossKind, ObjectName
@@ -21,10 +20,11 @@ from moorings_core.ports.parameters import Capability
 from moorings_core.swaps.backend_swap import Spec, SwapFailed, section_of
 from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.node_barrier import some
+from moorings_core.volumes.controllers.moves.preflight import driver_of
+from moorings_core.volumes.planning.cluster_view import listed
 
 from . import future_claims
 from .checks import check_driver
-from .cluster_view import listed
 from .drift import BoundClaim, bound_claims, is_stale
 from .former_classes import StorageInventory, former_suffix
 from .namespace_checks import quota_refusals, secret_refusals

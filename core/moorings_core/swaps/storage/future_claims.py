@@ -4,16 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 
+from moorings_core.base.component_helpers import pod_references
 from moorings_core.client.resources import PODS, STATEFUL_SETS
-from moorings_core.component_helpers import pod_references
-from moorings_core.controllers import pods
-from moorings_core.controllers.controller_ref import controller_of
-from moorings_core.controllers.volumes.moves.preflight import is_ephemeral
+from moorings_core.kubernetes.controllers import pods
+from moorings_core.kubernetes.controllers.controller_ref import controller_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.losses import Loss, LossKind, ObjectName, Waiver
 from moorings_core.ports.objects import Key, Object, key_of
-
-from .cluster_view import listed
+from moorings_core.volumes.controllers.moves.preflight import is_ephemeral
+from moorings_core.volumes.planning.cluster_view import listed
 
 IsUnserved = Callable[[Object], bool]
 """Whether a claim or a claim template gets no volume after the swap"""

@@ -18,14 +18,14 @@ from moorings_core.client.resources import (
 from moorings_core.config import load_text
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.config.storage_choice import KEPT, kept_drivers
-from moorings_core.controllers.volumes.moves.preflight import driver_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object, is_deleting, labels_of
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.directives import directive_of
+from moorings_core.volumes.controllers.moves.preflight import driver_of
+from moorings_core.volumes.planning.cluster_view import listed
 
 from .class_objects import FORMER_CLASS, delete_exactly, find
-from .cluster_view import listed
 from .drift import volumes_of
 from .driver_set import DriverSet, running, to_keep
 from .former_classes import StorageInventory

@@ -13,6 +13,8 @@ from typing import Any
 
 from yaml import YAMLError
 
+from moorings_core.base.log import get_logger
+from moorings_core.base.supervise import ChangingComponents
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.resources import NODES
 from moorings_core.config import ConfigError
@@ -23,14 +25,12 @@ from moorings_core.config.cluster_map import FILE
 from moorings_core.config.passwords import insert_passwords
 from moorings_core.config.storage_choice import ERROR, Drivers, backend_of, driver_parameters, drivers, is_cloud_disks, kept_drivers
 from moorings_core.config.yaml_reader import parse_document
-from moorings_core.kubelet.csi.driver_registration import Driver, PluginWatcher
-from moorings_core.log import get_logger
+from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver, PluginWatcher
 from moorings_core.ports.backend import Reconfigurable
 from moorings_core.ports.errors import ApiError, reason_of
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object, annotations_of
 from moorings_core.ports.sites import has_site_label
-from moorings_core.supervise import ChangingComponents
 from moorings_core.swaps.choice import PATHS, Section
 from moorings_core.swaps.directives import Directive, Stage, annotation, directive_of
 from moorings_core.swaps.follower import Assignment, SwapFollower

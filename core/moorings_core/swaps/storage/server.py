@@ -17,6 +17,8 @@ from typing import TYPE_CHECKING
 
 from yaml import YAMLError
 
+from moorings_core.base.log import get_logger
+from moorings_core.base.supervise import ChangingComponents, Run, until
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CSI_DRIVERS
@@ -24,21 +26,19 @@ from moorings_core.config import ConfigError
 from moorings_core.config.cluster_map import FILE
 from moorings_core.config.passwords import insert_passwords
 from moorings_core.config.storage_choice import driver_parameters, kept_drivers
-from moorings_core.log import get_logger
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object, annotations_of
 from moorings_core.ports.server import ServerContext
 from moorings_core.ports.storage import IN_SERVER, SIDECARS, is_controlled_by_server
-from moorings_core.supervise import ChangingComponents, Run, until
 from moorings_core.swaps.choice import config_of
 from moorings_core.swaps.follower import SwapFollower
 
 from .driver_set import NodeDriver, running
 
 if TYPE_CHECKING:
-    from moorings_core.kubelet.csi.driver_registration import Driver
+    from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
 
 log = get_logger(__name__)
 Elect = Callable[[str, Run], Run]
@@ -87,14 +87,14 @@ class ServerStorage:
         return work
 
     async def _control(self, config: ClusterConfig, driver: NodeDriver) -> None:
-        for module in (f"{__package__}.controller_service", "moorings_core.csi_sidecars.central_sidecars"):
+        for module in (f"{__package__}.controller_service", "moorings_core.kubernetes.csi_sidecars.central_sidecars"):
             await asyncio.to_thread(import_module, module)  # most servers never need gRPC
         from .controller_service import with_controller
 
         await with_controller(self._client, config, driver, self._directory / driver.name, self._serve)
 
     async def _serve(self, driver: Driver) -> None:
-        from moorings_core.csi_sidecars.central_sidecars import run_sidecars
+        from moorings_core.kubernetes.csi_sidecars.central_sidecars import run_sidecars
 
         csi_drivers = Informer(self._client, CSI_DRIVERS, fields=f"metadata.name={driver.name}")
         changed = asyncio.Event()

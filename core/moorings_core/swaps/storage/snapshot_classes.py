@@ -12,15 +12,21 @@ from dataclasses import dataclass
 
 from yaml import YAMLError
 
-from moorings_core.api.bootstrap import storage_objects
+from moorings_core.base.component_helpers import csi_secrets
+from moorings_core.base.component_helpers.snapshot_classes import (
+    GENERATED,
+    SnapshotSupport,
+    generated_name,
+    is_generated,
+    support_annotation,
+)
+from moorings_core.base.log import get_logger
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import CONFIG_MAPS, CSI_NODES, VOLUME_GROUP_SNAPSHOT_CLASSES, VOLUME_SNAPSHOT_CLASSES
-from moorings_core.component_helpers import csi_secrets
-from moorings_core.component_helpers.snapshot_classes import GENERATED, SnapshotSupport, generated_name, is_generated, support_annotation
 from moorings_core.config import ConfigError, cluster_map
 from moorings_core.config.parameters import capabilities
-from moorings_core.log import get_logger
+from moorings_core.kubernetes.api.bootstrap import storage_objects
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import StorageConfig
 from moorings_core.ports.errors import AlreadyExists, NotFound

@@ -13,7 +13,6 @@ from dataclasses import replace
 from functools import partial
 
 from moorings_core.client.resources import CSI_DRIVERS
-from moorings_core.component_helpers.volume_moves import FORMER_OF, RETURNED, SWAP, is_former
 from moorings_core.config import load_text, with_storage
 from moorings_core.ports.objects import Object, annotation_of, key_of
 from moorings_core.swaps import stored_file
@@ -24,6 +23,7 @@ from moorings_core.swaps.health import confirm_health
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import CLEANUP_SECONDS, Steps
+from moorings_core.volumes.volume_moves import FORMER_OF, RETURNED, SWAP, is_former
 
 from . import checks, new_drivers, trial
 from .class_moves import ClassMoves

@@ -7,9 +7,9 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TypedDict
 
-from moorings_core.api.bootstrap import storage_objects
-from moorings_core.component_helpers.storage_class import is_default
+from moorings_core.base.component_helpers.storage_class import is_default
 from moorings_core.config.storage_choice import OF_CSI_DRIVER, Drivers
+from moorings_core.kubernetes.api.bootstrap import storage_objects
 from moorings_core.ports.cluster import StorageConfig
 from moorings_core.ports.objects import Object
 from moorings_core.swaps.backend_swap import Spec

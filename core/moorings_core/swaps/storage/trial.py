@@ -6,7 +6,8 @@ import asyncio
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from moorings_core.api.bootstrap import create_missing
+from moorings_core.base.component_helpers.csi_names import CAPACITY_MANAGER
+from moorings_core.base.component_helpers.volume_matching import size
 from moorings_core.client.resources import (
     BACKEND_SWAPS,
     CSI_DRIVERS,
@@ -15,20 +16,20 @@ from moorings_core.client.resources import (
     PERSISTENT_VOLUME_CLAIMS,
     STORAGE_CLASSES,
 )
-from moorings_core.component_helpers.csi_names import CAPACITY_MANAGER
-from moorings_core.component_helpers.volume_matching import size
-from moorings_core.controllers.framework import View
-from moorings_core.controllers.volumes.moves.preflight import Refused
-from moorings_core.controllers.volumes.pv_claim_binder import SELECTED_NODE
+from moorings_core.kubernetes.api.bootstrap import create_missing
+from moorings_core.kubernetes.controllers.framework import View
+from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import SELECTED_NODE
 from moorings_core.ports.errors import Forbidden
 from moorings_core.ports.objects import Key, Object, annotation_of, is_deleting, key_of, labels_of
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.run import SwapRun
+from moorings_core.volumes.controllers.moves.preflight import Refused
+from moorings_core.volumes.planning import moves
+from moorings_core.volumes.planning.cluster_view import listed, read_view
 
-from . import moves, new_drivers
+from . import new_drivers
 from .class_moves import move_spec
 from .class_objects import delete_exactly, delete_helper, find, put_helper
-from .cluster_view import listed, read_view
 from .drift import stale_claims
 from .leftovers import await_deletions
 from .swap_plan import SwapPlan

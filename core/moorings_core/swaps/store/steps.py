@@ -16,12 +16,12 @@ from typing import Any
 from moorings_core.client.resources import API_SERVER_LEASES, LEASES
 from moorings_core.config.backend_calls import await_backend
 from moorings_core.config.cluster_map import NAMESPACE
+from moorings_core.kubernetes.store import active_store
+from moorings_core.kubernetes.store.active_store import ActiveStore
+from moorings_core.kubernetes.store.swap import SwappableStore, close_unused
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object
 from moorings_core.ports.store import Store, UnfinishedCopy, open_for_copy
-from moorings_core.store import active_store
-from moorings_core.store.active_store import ActiveStore
-from moorings_core.store.swap import SwappableStore, close_unused
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Choice, Section
 from moorings_core.swaps.run import SwapRun

@@ -1,11 +1,17 @@
 """Registers the kinds, guards and metrics of moves and backups with the API server."""
 
-from moorings_core.api.access.volume_backup_guard import GUARDED, VolumeBackupGuard, secrets_of_movers
-from moorings_core.api.admission import persistent_volume_claim_switch, volume_backup_checks, volume_move_ownership, volume_passphrases
-from moorings_core.api.admission.extensions import ApiExtension
-from moorings_core.api.apiextensions import volume_backup_crds, volume_move_crd
-from moorings_core.api.endpoints.backup_metrics import VolumeBackupCollector
-from moorings_core.component_helpers.volume_marks import GROUP, TASK_PLURALS
+from moorings_core.base.component_helpers.volume_marks import GROUP, TASK_PLURALS
+from moorings_core.kubernetes.api.admission.extensions import ApiExtension
+from moorings_core.volumes.api import (
+    persistent_volume_claim_switch,
+    volume_backup_checks,
+    volume_backup_crds,
+    volume_move_crd,
+    volume_move_ownership,
+    volume_passphrases,
+)
+from moorings_core.volumes.api.backup_metrics import VolumeBackupCollector
+from moorings_core.volumes.api.volume_backup_guard import GUARDED, VolumeBackupGuard, secrets_of_movers
 
 from . import node_restriction
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from moorings_core.api.access.node_view import MutableFields, NodeView
+from moorings_core.kubernetes.api.access.node_view import MutableFields, NodeView
 from moorings_core.ports.objects import Object
 
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from moorings_core.compatibility.moved_modules import names_moved_to
+from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.config.storage_choice import OF_CLASS, Drivers, drivers
 from moorings_core.ports.cluster import StorageConfig
 from moorings_core.swaps.storage.driver_set import NodeDriver

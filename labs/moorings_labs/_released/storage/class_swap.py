@@ -10,8 +10,6 @@ from moorings_core.client.resources import CONFIG_MAPS, STORAGE_CLASSES
 from moorings_core.config import load_text
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.config.storage_choice import Drivers, drivers, kept_drivers
-from moorings_core.controllers.volumes.moves.preflight import is_ephemeral
-from moorings_core.operations.volumes.class_swap import moves_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import StorageConfig
 from moorings_core.ports.objects import Key, Object, key_of
@@ -19,7 +17,9 @@ from moorings_core.swaps.backend_swap import Options, Spec
 from moorings_core.swaps.requests import create_swap, watch_swap
 from moorings_core.swaps.storage.class_objects import find
 from moorings_core.swaps.storage.class_plan import ClassChange
+from moorings_core.swaps.storage.class_swap import moves_of
 from moorings_core.swaps.storage.drift import moves_have_begun, stale_claims
+from moorings_core.volumes.controllers.moves.preflight import is_ephemeral
 
 from .class_plan import kept_after
 

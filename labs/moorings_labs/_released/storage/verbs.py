@@ -5,19 +5,19 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, cast
 
-from moorings_core.compatibility.moved_modules import names_moved_to
-from moorings_core.operations.swap_planning import plan_swap
-from moorings_core.operations.volumes import class_swap
+from moorings_core.base.compatibility.moved_modules import names_moved_to
+from moorings_core.base.terminal.plan_review import Review
+from moorings_core.base.terminal.plans import Plan
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object
 from moorings_core.swaps.backend_swap import Options
 from moorings_core.swaps.requests import create_swap, watch_swap
+from moorings_core.swaps.storage import class_swap
 from moorings_core.swaps.storage.drift import moves_have_begun
 from moorings_core.swaps.stored_file import read_file
-from moorings_core.terminal.plan_review import Review
-from moorings_core.terminal.plans import Plan
+from moorings_core.swaps.swap_planning import plan_swap
 
-__getattr__ = names_moved_to("moorings_core.operations.volumes.verbs")
+__getattr__ = names_moved_to("moorings_core.volumes.commands.verbs")
 
 
 async def swap(client: Client, name: str, backend: str, given: Mapping[str, Any], spec: Object, timeout: float | None) -> list[Object]:

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
 
-from moorings_core.patience import Deadline
-from moorings_core.polling import poll
+from moorings_core.base.patience import Deadline
+from moorings_core.base.polling import poll
 from moorings_labs.explore.check_file import Declaration
 from moorings_labs.explore.excuses import Subject
 from moorings_labs.explore.repeating import Repeater

@@ -5,15 +5,15 @@ from __future__ import annotations
 import asyncio
 import re
 
+from moorings_core.base.component_helpers.workload_health import Baseline, Reading
+from moorings_core.base.values.durations import parse_duration
 from moorings_core.client import health, resources
+from moorings_core.client.admin_client import with_client
 from moorings_core.client.http import HttpClient
-from moorings_core.component_helpers import volume_moves
-from moorings_core.component_helpers.workload_health import Baseline, Reading
-from moorings_core.operations.admin_client import with_client
 from moorings_core.ports.losses import enumeration
 from moorings_core.ports.objects import is_deleting, key_of, name_of
 from moorings_core.swaps.backend_swap import phase_of
-from moorings_core.values.durations import parse_duration
+from moorings_core.volumes import volume_moves
 from moorings_labs.access import api_objects, pod_reasons
 from moorings_labs.explore import canaries
 from moorings_labs.explore.stage import Stage

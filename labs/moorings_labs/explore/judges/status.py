@@ -6,9 +6,9 @@ import asyncio
 import time
 from contextlib import suppress
 
+from moorings_core.client.admin_client import with_client
 from moorings_core.client.http import HttpClient
-from moorings_core.operations.admin_client import with_client
-from moorings_core.operations.status.cluster_status import cluster_status
+from moorings_core.health.cluster_status import cluster_status
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.findings import Finding
 from moorings_labs.explore.stage import Stage

@@ -9,9 +9,9 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, overload
 
+from moorings_core.base.polling import Attempts
 from moorings_core.kernel import packet_filter
 from moorings_core.kernel.packet_socket import Frame
-from moorings_core.polling import Attempts
 from moorings_labs import journal
 from moorings_labs.host import host_packages
 from moorings_labs.instruments.errors import BadArgument, IncompleteMeasurement, InstrumentError, InstrumentTimeout, require_range

@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from moorings_core.file_lock import exclusive
+from moorings_core.base.file_lock import exclusive
 from moorings_core.kernel import ethtool
 from moorings_core.kernel.namespaces import call_in, identity
 from moorings_labs.links.ends import End, LinkGone

@@ -7,8 +7,8 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 
-from moorings_core.patience import Deadline
-from moorings_core.polling import Attempts
+from moorings_core.base.patience import Deadline
+from moorings_core.base.polling import Attempts
 from moorings_labs import journal
 from moorings_labs.endpoints import Endpoint
 from moorings_labs.instruments import names, sources

@@ -9,8 +9,8 @@ from scapy.fields import IP6Field, IPField
 from scapy.layers import dns, inet, inet6, l2, sctp, vxlan
 from scapy.packet import Packet, Raw
 
+from moorings_core.base.suggestions import nearest
 from moorings_core.kernel.namespaces import call_in_new
-from moorings_core.suggestions import nearest
 from moorings_labs.instruments.errors import BadArgument
 
 MAX_TEXT = 8192

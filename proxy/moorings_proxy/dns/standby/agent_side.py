@@ -12,13 +12,13 @@ from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
-from moorings_core import dns_answers, programs
-from moorings_core.component_helpers import dns_standby
-from moorings_core.dns_answers import DnsAnswer
-from moorings_core.log import get_logger
+from moorings_core.base import dns_answers, programs
+from moorings_core.base.component_helpers import dns_standby
+from moorings_core.base.dns_answers import DnsAnswer
+from moorings_core.base.log import get_logger
+from moorings_core.base.supervise import run_all
 from moorings_core.ports.dns import MAX_TTL
 from moorings_core.ports.objects import Object
-from moorings_core.supervise import run_all
 
 from . import saved_state
 from .saved_state import Settings

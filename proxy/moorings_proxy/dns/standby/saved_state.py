@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from moorings_core import atomic_files
+from moorings_core.base import atomic_files
 
 HEADER = b'{"version": 1}\n'
 SETTINGS = "settings.jsonl"

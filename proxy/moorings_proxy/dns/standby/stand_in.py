@@ -12,9 +12,9 @@ from collections.abc import Iterable, Sequence
 from ipaddress import ip_network
 from pathlib import Path
 
-from moorings_core import dns_answers
-from moorings_core.dns_answers import DnsAnswer
-from moorings_core.log import get_logger, setup_logging
+from moorings_core.base import dns_answers
+from moorings_core.base.dns_answers import DnsAnswer
+from moorings_core.base.log import get_logger, setup_logging
 from moorings_core.ports import dns
 from moorings_core.ports.objects import Key, Object, key_of
 from moorings_proxy.dns.acl import ClientAcl

@@ -12,9 +12,9 @@ from contextlib import ExitStack, closing
 from functools import cache
 from pathlib import Path
 
-from moorings_core import problems
+from moorings_core.base import problems
+from moorings_core.base.log import get_logger
 from moorings_core.kernel import bpf, change_hook, nftables
-from moorings_core.log import get_logger
 from moorings_core.ports.errors import MooringsError
 from moorings_proxy.ebpf import compiler
 

@@ -10,7 +10,7 @@ import yaml
 from moorings_cloud.engine.errors import CloudError, InvalidConfiguration, QuotaExceeded
 from moorings_cloud.gce import provisioning
 from moorings_cloud.gce.provisioning import provisioner as provisioner_module
-from moorings_core.operations.clusters.cluster_text import ClusterFile, completed
+from moorings_core.clusters.lifecycle.cluster_text import ClusterFile, completed
 from moorings_labs.clouds.gce import CREATOR, GceDouble, GceError
 from moorings_labs.like import cluster_file as lab_file
 from moorings_labs.like.gce import Gce

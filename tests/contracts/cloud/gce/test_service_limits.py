@@ -6,9 +6,9 @@ from moorings_cloud.engine import rate_limit
 from moorings_cloud.engine.errors import OutcomeUnknown
 from moorings_cloud.gce import create_provider
 from moorings_cloud.gce import disks as gce_disks
-from moorings_core.operations.clusters import cloud_logins
-from moorings_core.operations.clusters.local_files import LocalFiles
-from moorings_core.operations.clusters.ssh import Unreachable
+from moorings_core.clusters.lifecycle import cloud_logins
+from moorings_core.clusters.lifecycle.local_files import LocalFiles
+from moorings_core.clusters.lifecycle.ssh import Unreachable
 from moorings_core.ports.disks import DiskError, DiskRequest
 from moorings_core.ports.machines import SshConfig
 from moorings_labs.clouds.gce import GceDouble

@@ -7,7 +7,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from moorings_core.pki.authority import Authority
+from moorings_core.base.pki.authority import Authority
 from tests.contracts.gateway.world import attached, gateway, ingress, rule, unverified
 from tests.e2e.lab import places
 from tests.e2e.lab.load_parts import TCP_SECONDS

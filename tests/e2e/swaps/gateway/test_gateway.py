@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core.base.command_errors import SwapTimeout
 from moorings_core.client.http import HttpClient
-from moorings_core.command_errors import SwapTimeout
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.swaps.requests import SwapRefused, run_swap
 from moorings_labs.node import node_processes

@@ -6,11 +6,11 @@ from dataclasses import dataclass
 
 import pytest
 
-from moorings_core.api.formats.json_body import deep_copy
-from moorings_core.api.local_client import LocalClient
-from moorings_core.api.requests.context import SYSTEM, Context, WriteOptions
-from moorings_core.api.rest_storage import RestStorage
 from moorings_core.client.resources import PODS, RESOURCE_QUOTAS
+from moorings_core.kubernetes.api.formats.json_body import deep_copy
+from moorings_core.kubernetes.api.local_client import LocalClient
+from moorings_core.kubernetes.api.requests.context import SYSTEM, Context, WriteOptions
+from moorings_core.kubernetes.api.rest_storage import RestStorage
 from moorings_core.ports.objects import Key, Resource
 
 

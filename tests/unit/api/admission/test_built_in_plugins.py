@@ -11,7 +11,6 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
-from moorings_core.api.requests.context import Context
 from moorings_core.client.resources import (
     LIMIT_RANGES,
     NAMESPACES,
@@ -22,6 +21,7 @@ from moorings_core.client.resources import (
     SERVICE_ACCOUNTS,
     STORAGE_CLASSES,
 )
+from moorings_core.kubernetes.api.requests.context import Context
 from moorings_core.ports.errors import Forbidden, Invalid, NotFound
 from moorings_core.ports.objects import Key, Resource
 
@@ -166,7 +166,7 @@ async def test_a_claim_expands_only_if_bound_and_allowed_by_its_class(api):
 
 
 async def test_a_pod_waits_for_no_account_in_a_terminating_namespace(api, monkeypatch):
-    monkeypatch.setattr("moorings_core.api.admission.service_account.PATIENCE_SECONDS", 3600)
+    monkeypatch.setattr("moorings_core.kubernetes.api.admission.service_account.PATIENCE_SECONDS", 3600)
     await api.create(NAMESPACES, "ending")
     await api.core.writer.delete(api.core.kind(NAMESPACES), Key("", "ending"), Context())
     with pytest.raises(Forbidden, match="being terminated"):

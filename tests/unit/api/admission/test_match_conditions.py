@@ -7,13 +7,13 @@ import json
 
 import pytest
 
-from moorings_core.api.admission.matching import Equivalents, rule_fits
-from moorings_core.api.admission.webhooks.https_transport import address_of
-from moorings_core.api.admission.webhooks.review import CallFailed, parse_review, refusal
-from moorings_core.cel.object_literals import as_maps
+from moorings_core.base.cel.object_literals import as_maps
+from moorings_core.base.scheme.kinds import built_in
 from moorings_core.client.resources import DEPLOYMENTS, EVENTS, NAMESPACES, PODS
+from moorings_core.kubernetes.api.admission.matching import Equivalents, rule_fits
+from moorings_core.kubernetes.api.admission.webhooks.https_transport import address_of
+from moorings_core.kubernetes.api.admission.webhooks.review import CallFailed, parse_review, refusal
 from moorings_core.ports.objects import Key, Resource
-from moorings_core.scheme.kinds import built_in
 
 V1 = "admission.k8s.io/v1"
 

@@ -7,16 +7,16 @@ import json
 
 import pytest
 
-from moorings_core.api.access.node_view import SELECTED_NODE, NodeIndexes
-from moorings_core.api.admission.node_restriction.plugin import NodeRestriction
-from moorings_core.csi_sidecars.create_volume import persistent_volume
-from moorings_core.csi_sidecars.external_snapshotter import _content_of
-from moorings_core.csi_sidecars.group_snapshot_objects import content_of, member_content, member_snapshot
+from moorings_core.base.protos import csi_pb2 as csi
+from moorings_core.kubernetes.api.access.node_view import SELECTED_NODE, NodeIndexes
+from moorings_core.kubernetes.api.admission.node_restriction.plugin import NodeRestriction
+from moorings_core.kubernetes.csi_sidecars.create_volume import persistent_volume
+from moorings_core.kubernetes.csi_sidecars.external_snapshotter import _content_of
+from moorings_core.kubernetes.csi_sidecars.group_snapshot_objects import content_of, member_content, member_snapshot
 from moorings_core.ports.dns import endpoint_slice, service
 from moorings_core.ports.errors import Forbidden
 from moorings_core.ports.network import CLAIMS, RANGES, WIREGUARD_KEY
 from moorings_core.ports.objects import Resource
-from moorings_core.protos import csi_pb2 as csi
 from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.directives import Directive, Stage, annotation, encode
 from tests.unit.access.world import GROUPS, PLURALS, World, obj

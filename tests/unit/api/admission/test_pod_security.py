@@ -6,10 +6,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.api.admission.pod_security import checks
-from moorings_core.api.admission.pod_security.baseline import is_plain
-from moorings_core.api.admission.pod_security.levels import Level, Policy, policy_of
 from moorings_core.client.resources import DEPLOYMENTS, NAMESPACES, SERVICE_ACCOUNTS
+from moorings_core.kubernetes.api.admission.pod_security import checks
+from moorings_core.kubernetes.api.admission.pod_security.baseline import is_plain
+from moorings_core.kubernetes.api.admission.pod_security.levels import Level, Policy, policy_of
 from moorings_core.ports.errors import Forbidden, Invalid
 
 PREFIX = "pod-security.kubernetes.io/"

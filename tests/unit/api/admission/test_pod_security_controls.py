@@ -2,8 +2,8 @@
 
 import pytest
 
-from moorings_core.api.admission.pod_security import checks
-from moorings_core.api.admission.pod_security.levels import Level
+from moorings_core.kubernetes.api.admission.pod_security import checks
+from moorings_core.kubernetes.api.admission.pod_security.levels import Level
 
 SECURE = {
     "allowPrivilegeEscalation": False,

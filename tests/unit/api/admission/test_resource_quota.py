@@ -6,10 +6,10 @@ import asyncio
 
 import pytest
 
-from moorings_core.api.rest_storage import RestStorage
+from moorings_core.base.component_helpers import quota_evaluators
+from moorings_core.base.component_helpers.resource_lists import format_resources
 from moorings_core.client.resources import CONFIG_MAPS, NAMESPACES, PERSISTENT_VOLUME_CLAIMS, PODS, RESOURCE_QUOTAS, SERVICES
-from moorings_core.component_helpers import quota_evaluators
-from moorings_core.component_helpers.resource_lists import format_resources
+from moorings_core.kubernetes.api.rest_storage import RestStorage
 from moorings_core.ports.client import Create, Delete
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import AlreadyExists, ApiError, Forbidden

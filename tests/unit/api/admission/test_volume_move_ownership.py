@@ -2,10 +2,10 @@
 
 import pytest
 
-from moorings_core.api.local_client import LocalClient
-from moorings_core.api.requests.context import User
+from moorings_core.base.component_helpers.volume_marks import MOVE
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PODS
-from moorings_core.component_helpers.volume_marks import MOVE
+from moorings_core.kubernetes.api.local_client import LocalClient
+from moorings_core.kubernetes.api.requests.context import User
 from moorings_core.ports.errors import Forbidden
 from moorings_testing.builders import claim, pod
 

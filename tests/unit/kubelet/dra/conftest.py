@@ -9,10 +9,10 @@ import grpc.aio
 import pytest
 from tests.support.device_claims import DRIVER
 
-from moorings_core.kubelet.csi.driver_registration import PluginWatcher
-from moorings_core.kubelet.pod_devices import DRA_PLUGIN, PodDevices
-from moorings_core.protos import dra_pb2 as dra
-from moorings_core.protos import registration_pb2 as registration
+from moorings_core.base.protos import dra_pb2 as dra
+from moorings_core.base.protos import registration_pb2 as registration
+from moorings_core.kubernetes.kubelet.csi.driver_registration import PluginWatcher
+from moorings_core.kubernetes.kubelet.pod_devices import DRA_PLUGIN, PodDevices
 from moorings_testing import node as node_object
 
 

@@ -5,10 +5,10 @@ import json
 import pytest
 import yaml
 
-from moorings_core.cri.messages import container_config, has_cdi
-from moorings_core.kubelet.dra import cdi_specs
-from moorings_core.kubelet.dra.cdi_edits import with_cdi_devices, with_edits
-from moorings_core.kubelet.dra.cdi_specs import CdiError
+from moorings_core.kubernetes.cri.messages import container_config, has_cdi
+from moorings_core.kubernetes.kubelet.dra import cdi_specs
+from moorings_core.kubernetes.kubelet.dra.cdi_edits import with_cdi_devices, with_edits
+from moorings_core.kubernetes.kubelet.dra.cdi_specs import CdiError
 from moorings_core.ports.runtime import ContainerSpec, Features, MountSpec
 
 A, B = "example.org/gpu=a", "example.org/gpu=b"

@@ -8,10 +8,10 @@ import sys
 import pytest
 from tests.support.device_claims import DRIVER, allocated_claim, claiming_pod, resource_slice
 
+from moorings_core.base.protos import dra_pb2 as dra
 from moorings_core.client.resources import RESOURCE_CLAIMS, RESOURCE_SLICES
-from moorings_core.kubelet.dra import drivers
-from moorings_core.kubelet.dra.plugin import DraError
-from moorings_core.protos import dra_pb2 as dra
+from moorings_core.kubernetes.kubelet.dra import drivers
+from moorings_core.kubernetes.kubelet.dra.plugin import DraError
 from moorings_testing import pod, until
 
 A, B = "example.org/gpu=a", "example.org/gpu=b"
@@ -192,5 +192,5 @@ async def test_the_health_of_devices_is_in_the_status_until_it_expires(api, node
 
 @pytest.mark.slow
 def test_the_agent_imports_nothing_of_dra_by_itself():
-    code = "import sys, moorings_core.agent.main; print([name for name in sys.modules if name.endswith(('.dra', 'dra_pb2'))])"
+    code = "import sys, moorings_core.processes.agent.main; print([name for name in sys.modules if name.endswith(('.dra', 'dra_pb2'))])"
     assert subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout == "[]\n"

@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.config import load_text
 from moorings_labs.egress import control, http_proxy, mode
 from moorings_labs.egress.settings import Settings, machine_variables

@@ -63,7 +63,7 @@ def test_file_systems_are_known_by_the_kernel_s_own_word():
 def test_a_program_that_is_missing_is_not_said_to_be_a_lack_of_the_kernel(monkeypatch, tmp_path):
     (tmp_path / "unshare").symlink_to(shutil.which("unshare"))
     monkeypatch.setenv("PATH", str(tmp_path))
-    monkeypatch.setattr("moorings_core.programs.SEARCH", str(tmp_path))
+    monkeypatch.setattr("moorings_core.base.programs.SEARCH", str(tmp_path))
     (nftables,) = [check for check in CHECKS if check.name == "nf_tables"]
     assert nftables.probe() == "nft is not installed (apt-get install nftables)"
     assert link("veth") == "ip is not installed (apt-get install iproute2)"

@@ -5,11 +5,11 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from tests.support.old_certificates import aged
 
+from moorings_core.base.pki.authority import Authority
+from moorings_core.base.pki.kubeconfig import embedded_certificate, with_certificate
+from moorings_core.base.pki.node_credentials import NodeCredentials
+from moorings_core.base.pki.validity import validity
 from moorings_core.config import load_text
-from moorings_core.pki.authority import Authority
-from moorings_core.pki.kubeconfig import embedded_certificate, with_certificate
-from moorings_core.pki.node_credentials import NodeCredentials
-from moorings_core.pki.validity import validity
 from moorings_labs.layout import Layout, State
 from moorings_labs.lifecycle import certificates
 

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from random import Random
 
+from moorings_core.kubernetes.scheduler.dynamic_resources.structured.errors import AllocationError
+from moorings_core.kubernetes.scheduler.dynamic_resources.structured.pools import INVALID, Pool, pool_id, views_of
+from moorings_core.kubernetes.scheduler.dynamic_resources.structured.requests import requests_of
+from moorings_core.kubernetes.scheduler.dynamic_resources.structured.results import allocations
+from moorings_core.kubernetes.scheduler.dynamic_resources.structured.search import allocate
+from moorings_core.kubernetes.scheduler.dynamic_resources.structured.steps import Steps
+from moorings_core.kubernetes.scheduler.dynamic_resources.structured.usage import count_results
 from moorings_core.ports.objects import Object
-from moorings_core.scheduler.dynamic_resources.structured.errors import AllocationError
-from moorings_core.scheduler.dynamic_resources.structured.pools import INVALID, Pool, pool_id, views_of
-from moorings_core.scheduler.dynamic_resources.structured.requests import requests_of
-from moorings_core.scheduler.dynamic_resources.structured.results import allocations
-from moorings_core.scheduler.dynamic_resources.structured.search import allocate
-from moorings_core.scheduler.dynamic_resources.structured.steps import Steps
-from moorings_core.scheduler.dynamic_resources.structured.usage import count_results
 
 A, B = "a.example.com", "b.example.com"
 NODE = {"metadata": {"name": "here", "labels": {"rack": "r1", "zone": "z1"}}}

@@ -7,10 +7,10 @@ from collections import Counter
 
 import pytest
 
-from moorings_core.scheduler.dynamic_resources.structured import search, selectors
-from moorings_core.scheduler.dynamic_resources.structured.capacity import consumption
-from moorings_core.scheduler.dynamic_resources.structured.errors import SearchTooLong
-from moorings_core.values.quantity import parse
+from moorings_core.base.values.quantity import parse
+from moorings_core.kubernetes.scheduler.dynamic_resources.structured import search, selectors
+from moorings_core.kubernetes.scheduler.dynamic_resources.structured.capacity import consumption
+from moorings_core.kubernetes.scheduler.dynamic_resources.structured.errors import SearchTooLong
 
 from .objects import DRIVER, asking, claim, device, device_class, model, on_label, resource_slice
 from .random_cases import NODE, SELECTORS, Cases, answer, attribute

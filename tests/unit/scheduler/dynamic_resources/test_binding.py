@@ -8,7 +8,6 @@ from dataclasses import replace
 
 import pytest
 
-from moorings_core.api.access import bootstrap_policy
 from moorings_core.client.resources import (
     DEVICE_CLASSES,
     DEVICE_TAINT_RULES,
@@ -19,15 +18,16 @@ from moorings_core.client.resources import (
     RESOURCE_CLAIMS,
     RESOURCE_SLICES,
 )
-from moorings_core.controllers.devices import ResourceClaimController
+from moorings_core.kubernetes.api.access import bootstrap_policy
+from moorings_core.kubernetes.controllers.devices import ResourceClaimController
+from moorings_core.kubernetes.scheduler import scheduling_queue
+from moorings_core.kubernetes.scheduler.dynamic_resources import feasibility
+from moorings_core.kubernetes.scheduler.dynamic_resources.claim_writes import FINALIZER
+from moorings_core.kubernetes.scheduler.profiles.profile import DEFAULT_PROFILE
+from moorings_core.kubernetes.scheduler.scheduler import Scheduler
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import ServiceUnavailable
 from moorings_core.ports.objects import Key
-from moorings_core.scheduler import scheduling_queue
-from moorings_core.scheduler.dynamic_resources import feasibility
-from moorings_core.scheduler.dynamic_resources.claim_writes import FINALIZER
-from moorings_core.scheduler.profiles.profile import DEFAULT_PROFILE
-from moorings_core.scheduler.scheduler import Scheduler
 from moorings_testing import until
 from tests.unit.scheduler.test_preemption_executor import Cluster
 

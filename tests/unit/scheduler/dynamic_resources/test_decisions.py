@@ -7,10 +7,10 @@ from random import Random
 import pytest
 
 from moorings_core.client.resources import DEVICE_CLASSES, DEVICE_TAINT_RULES, NODES, RESOURCE_CLAIMS, RESOURCE_SLICES
+from moorings_core.kubernetes.scheduler.dynamic_resources import catalog
+from moorings_core.kubernetes.scheduler.dynamic_resources.extended_claim import extended_claim
+from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
 from moorings_core.ports.objects import Key, key_of
-from moorings_core.scheduler.dynamic_resources import catalog
-from moorings_core.scheduler.dynamic_resources.extended_claim import extended_claim
-from moorings_core.scheduler.offline import OfflineScheduler
 from tests.unit.scheduler.objects import node, pod
 from tests.unit.scheduler.steps import steps
 

@@ -4,8 +4,8 @@ import copy
 
 import pytest
 
-from moorings_core.scheme.custom_resources import crd_strategy, structural_schema
-from moorings_core.scheme.field_errors import Path
+from moorings_core.base.scheme.custom_resources import crd_strategy, structural_schema
+from moorings_core.base.scheme.field_errors import Path
 
 TEXT = {"type": "string", "maxLength": 20}
 NESTED = [{"rule": "self.all(a, self.all(b, a == b))"}]

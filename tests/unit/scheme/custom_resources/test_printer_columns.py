@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from moorings_core.scheme.custom_resources.printer_columns import columns_of
+from moorings_core.base.scheme.custom_resources.printer_columns import columns_of
 
 PLAIN = {"name": "Size", "type": "integer", "jsonPath": ".spec.size"}
 

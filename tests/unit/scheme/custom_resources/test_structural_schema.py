@@ -6,11 +6,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_core.scheme.custom_resources import printer_columns, pruning, value_validation
-from moorings_core.scheme.custom_resources.cel_rule_validation import check
-from moorings_core.scheme.custom_resources.cel_rules import Outcome, RuleNode
-from moorings_core.scheme.custom_resources.version_priority import sorted_versions
-from moorings_core.scheme.field_errors import Path
+from moorings_core.base.scheme.custom_resources import printer_columns, pruning, value_validation
+from moorings_core.base.scheme.custom_resources.cel_rule_validation import check
+from moorings_core.base.scheme.custom_resources.cel_rules import Outcome, RuleNode
+from moorings_core.base.scheme.custom_resources.version_priority import sorted_versions
+from moorings_core.base.scheme.field_errors import Path
 
 SCHEMA = {
     "type": "object",

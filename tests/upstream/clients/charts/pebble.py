@@ -10,7 +10,7 @@ import ssl
 from dataclasses import dataclass
 from pathlib import Path
 
-from moorings_core import programs
+from moorings_core.base import programs
 from moorings_core.kernel.namespaces import call_in
 from moorings_labs.cluster import Cluster
 from moorings_labs.image.image_archive import Image

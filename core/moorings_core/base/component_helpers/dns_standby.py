@@ -1,0 +1,59 @@
+"""The files through which an agent finds and stops the processes that answer DNS while it is away. See `ports.dns.StandbyDns`."""
+
+from __future__ import annotations
+
+import os
+import socket
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from pathlib import Path
+
+from moorings_core.base import file_lock
+
+DIRECTORY = "dns"
+"""Below the node's `run`"""
+SOCKET = "standby.sock"
+"""The standby ends when this file is deleted or replaced"""
+AGENT_LOCK = "agent.lock"
+REPLY_SECONDS = 5.0
+_marks = ExitStack()
+
+
+def mark_agent(run: Path) -> None:
+    """Tell the standby that this agent knows of it. It gives way to any other agent, as after a downgrade. Raises OSError.
+
+    The lock lasts until the process exits or is replaced, as the agent's port does.
+    """
+    directory = run / DIRECTORY
+    directory.mkdir(mode=0o700, exist_ok=True)
+    (directory / AGENT_LOCK).touch()
+    _marks.enter_context(file_lock.shared(directory / AGENT_LOCK))
+
+
+@contextmanager
+def short_path(directory: Path) -> Iterator[Path]:
+    """Yield another name of a directory, since a socket's path has at most 107 bytes. Source: unix(7)."""
+    descriptor = os.open(directory, os.O_PATH)
+    try:
+        yield Path(f"/proc/self/fd/{descriptor}")
+    finally:
+        os.close(descriptor)
+
+
+@contextmanager
+def connected(run: Path) -> Iterator[socket.socket]:
+    """Yield a blocking connection to the standby. Raises OSError; FileNotFoundError or ConnectionError if none runs."""
+    with socket.socket(socket.AF_UNIX) as connection, short_path(run / DIRECTORY) as directory:
+        connection.settimeout(REPLY_SECONDS)
+        connection.connect(str(directory / SOCKET))
+        yield connection
+
+
+def stop(run: Path) -> None:
+    """End the standby of a server that has stopped, and wait until its port is free. Blocks. Raises OSError."""
+    path = run / DIRECTORY / SOCKET
+    with suppress(FileNotFoundError, ConnectionError), connected(run) as connection:
+        path.unlink()
+        while connection.recv(1):
+            pass
+    path.unlink(missing_ok=True)

@@ -1,0 +1,106 @@
+"""Signal handling of commands: SIGTERM and SIGHUP clean up as Ctrl-C does; a program that replaces a command gets signals itself."""
+
+from __future__ import annotations
+
+import io
+import os
+import signal
+import sys
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, redirect_stderr, suppress
+from types import FrameType
+from typing import NoReturn
+
+from moorings_core.base.polling import poll
+
+
+@contextmanager
+def ended_by_signals() -> Iterator[None]:
+    """Treat SIGTERM and SIGHUP as SIGINT, which asyncio turns into a cancellation: `timeout`, CI systems and closed terminals send them."""
+    with _handled_by(_interrupt, signal.SIGTERM, signal.SIGHUP):
+        yield
+
+
+@contextmanager
+def _handled_by(replacement: Callable[[int, FrameType | None], None], *numbers: signal.Signals) -> Iterator[None]:
+    wanted = [number for number in numbers if signal.getsignal(number) != signal.SIG_IGN]  # nohup ignores one
+    known = {number: signal.signal(number, replacement) for number in wanted}
+    try:
+        yield
+    finally:
+        for number, handler in known.items():
+            signal.signal(number, handler)
+
+
+def _interrupt(number: int, frame: FrameType | None) -> None:
+    if signal.getsignal(signal.SIGINT) == signal.SIG_IGN:  # as in the background of a script
+        raise KeyboardInterrupt
+    signal.raise_signal(signal.SIGINT)
+
+
+class Interruptions:
+    """Notes Ctrl-C, SIGTERM and SIGHUP during work that has to reach its end."""
+
+    def __init__(self) -> None:
+        self._count = 0
+
+    def has_any(self) -> bool:
+        """Whether a signal has arrived."""
+        return self._count > 0
+
+    def arrives_within(self, seconds: float) -> bool:
+        """Wait for a further signal, and return whether one has arrived."""
+        count = self._count
+        return bool(poll(lambda: self._count > count, seconds, 0.1))
+
+    @contextmanager
+    def deferred(self, notice: str) -> Iterator[None]:
+        """Answer these signals with a notice. Progress output can't fail, since they also end the terminal or the pipe's reader."""
+        output = UnfailingOutput(sys.stderr.fileno())
+
+        def note(number: int, frame: FrameType | None) -> None:
+            self._count += 1
+            output.write(f"{notice}\n")
+
+        with _handled_by(note, signal.SIGINT, signal.SIGTERM, signal.SIGHUP), redirect_stderr(output):
+            yield
+
+
+class UnfailingOutput(io.StringIO):
+    """Writes to a descriptor, or else to the terminal. It has no buffer, which a signal handler could not enter safely."""
+
+    def __init__(self, descriptor: int) -> None:
+        super().__init__()
+        self._descriptor = descriptor
+
+    def fileno(self) -> int:
+        """Return the descriptor."""
+        return self._descriptor
+
+    def write(self, text: str) -> int:
+        """Write text, or drop it."""
+        data = text.encode(errors="replace")
+        try:
+            os.write(self._descriptor, data)
+        except OSError:
+            with suppress(OSError), open("/dev/tty", "wb", buffering=0) as terminal:
+                terminal.write(data)
+        return len(text)
+
+
+def become(command: Sequence[str]) -> NoReturn:
+    """Run a program in place of this one: its terminal, its signals and its exit code are the user's. Raises OSError."""
+    sys.stdout.flush()
+    signal.signal(signal.SIGPIPE, signal.SIG_DFL)  # Python ignores it, and what it starts would, too
+    os.execvp(command[0], list(command))
+
+
+def become_inside(entry: Sequence[str], command: Sequence[str]) -> NoReturn:
+    """Run a command behind another one that enters a node: what the terminal's keys send is for the command alone.
+
+    nsenter(1) waits for it in the same process group and would end by Ctrl-C while the command goes on. Source: env(1), --default-signal.
+    """
+    keys = [number for number in (signal.SIGINT, signal.SIGQUIT) if signal.getsignal(number) != signal.SIG_IGN]
+    for number in keys:
+        signal.signal(number, signal.SIG_IGN)
+    become([*entry, "env", *(f"--default-signal={number.name.removeprefix('SIG')}" for number in keys), "--", *command])

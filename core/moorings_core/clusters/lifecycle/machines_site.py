@@ -1,0 +1,106 @@
+"""What a file with `machines` adds to `apply` and `diff`: hosts and pool machines come first, and go before any swap."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Collection, Sequence
+from contextlib import asynccontextmanager
+
+from moorings_core.base.terminal.plans import PlanStep
+from moorings_core.clusters.apply.change_plan import PlannedChange
+from moorings_core.clusters.apply.site import Site, Step
+from moorings_core.clusters.restarts.settings import settings_of, with_settings
+from moorings_core.ports.client import Client
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.losses import Waiver
+from moorings_core.swaps import stored_file
+
+from .cluster_text import ClusterFile
+from .errors import NotCreated, restore_command
+from .growth import Growth
+from .renewal import Renewal
+from .session import Options, Session, open_session
+from .shrinking import Shrinking
+
+
+class MachinesSite(Site):
+    """A cluster that `moorings cluster create` has made."""
+
+    def __init__(self, session: Session) -> None:
+        super().__init__(session.directory, "")
+        self._session = session
+        self._growth = Growth(session, may_retire=True)
+        self._renewal = Renewal(session, session.cloud) if session.cloud else None
+        self._changes_servers = False
+        self._shrinking: Shrinking | None = None
+
+    @property
+    def title(self) -> str:
+        """The target of its plans."""
+        return f"cluster {self._session.config.name}"
+
+    async def inspect(self) -> None:
+        """Read the cloud, the hosts and the cluster. Changes nothing. Raises MooringsError."""
+        session = self._session
+        if session.cloud and not session.cloud.machines:
+            if session.cloud.exists:
+                advice = f"{restore_command(session.file.path)} restores it, and `moorings cluster create` starts an empty one"
+                raise NotCreated(f"the cluster {session.config.name} has no machines: {advice}")
+            raise NotCreated.of(session.config.name, session.file.path)
+        await self._growth.inspect()
+        if not session.uid:
+            raise NotCreated.of(session.config.name, session.file.path)
+        self.preparation = await self._growth.plan()
+        self._changes_servers = self._growth.changes_servers
+        self.has_api = self._growth.api is not None
+        if self._growth.api:
+            self.kubeconfig = self._growth.api.kubeconfig
+            self.text = await self._growth.text()
+
+    async def open_access(self) -> bool:
+        """Correct the firewall and start the servers' machines, if the hosts could not be inspected without that."""
+        if not self._growth.access.is_missing:
+            return False
+        await self._growth.access.repair()
+        await self.inspect()
+        return True
+
+    def text_beside(self, stored: str) -> str:
+        """Return the file to store. While servers come or go, the store is left to `prepare`."""
+        text = super().text_beside(stored)
+        if self.preparation and self._changes_servers:
+            return with_settings(text, settings_of(stored, ["server.store"]))
+        return text
+
+    async def prepare(self) -> None:
+        """Create and install what is missing, and fetch the kubeconfig."""
+        _, client = await self._growth.run()
+        self.text = await self._growth.text()
+        await stored_file.edit_file(client, lambda stored: with_settings(stored, settings_of(self.text, ["machines"])))
+        if not self.has_api:  # only the server knows the nodes that have left the file
+            await self.inspect()
+        self.preparation = ()
+
+    async def plan_machines(
+        self, client: Client, stored: ClusterConfig, changes: Sequence[PlannedChange], waivers: Collection[Waiver]
+    ) -> Sequence[PlanStep]:
+        """Return the removals, and the machines that differ from their pool."""
+        self._shrinking = Shrinking(self._session, self._growth)
+        renewals = await self._renewal.plan(self._growth) if self._renewal else []
+        return [*await self._shrinking.plan(), *renewals]
+
+    def steps_before(self, changes: Sequence[PlannedChange], timeout: float) -> list[Step]:
+        """Return the removal of nodes."""
+        return [Step("removing nodes", self._shrinking.run)] if self._shrinking and self._shrinking.names else []
+
+    def steps_after(self, client: Client, changes: Sequence[PlannedChange], timeout: float) -> list[Step]:
+        """Return the renewal of machines. It is last, because it may end the client's server."""
+        return [Step("renewing machines", self._renewal.run)] if self._renewal and self._renewal.names else []
+
+
+@asynccontextmanager
+async def open_machines(file: ClusterFile, options: Options) -> AsyncIterator[Site]:
+    """Yield the site of a file, while its connections are open. Raises MooringsError."""
+    async with open_session(file, options) as session:
+        site = MachinesSite(session)
+        await site.inspect()
+        yield site

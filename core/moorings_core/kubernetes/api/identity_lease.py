@@ -1,0 +1,145 @@
+"""API server identity: a Lease in kube-system that each server renews, with its address and its status.
+
+Source: KEP-1965, the labels and names of kube-apiserver.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import json
+import socket
+import time
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Any
+
+from moorings_core.base import release
+from moorings_core.base.log import get_logger
+from moorings_core.client.resources import API_SERVER_LEASES, LEASES
+from moorings_core.ports.client import Client
+from moorings_core.ports.errors import ApiError, NotFound, reason_of
+from moorings_core.ports.objects import Object, annotation_of
+
+log = get_logger(__name__)
+NAMESPACE = "kube-system"
+LABELS = {"apiserver.kubernetes.io/identity": "kube-apiserver", "kubernetes.io/hostname": ""}
+DURATION = 3600
+ADDRESS, STATUS = "moorings.dev/address", "moorings.dev/server-status"
+DEAD_AFTER = 40.0
+"""Age in seconds at which a Lease counts as that of a dead server, for callers that read it once and do not watch it"""
+OF_FIRST_RELEASE = {"version": release.FIRST_VERSION, "period": 10.0, "formats": dict.fromkeys(release.FORMATS, 1), "caRotation": 0}
+
+
+def identity_of(data: Path, address: str = "") -> str:
+    """Return the name of a server: the same after every restart. Without an address it is the name that earlier releases use.
+
+    Cloned machines have the same host name and files, so only the address tells them apart.
+    """
+    text = f"{socket.gethostname()} {data.resolve()}" + (f" {address}" if address else "")
+    return f"apiserver-{hashlib.sha256(text.encode()).hexdigest()[:26]}"
+
+
+def candidate_of(identity: str) -> str:
+    """Return a server's name in elections.
+
+    The boot ID separates clones that advertise one shared address. Unlike a random ID, it lets a restarted leader resume at once.
+    """
+    return f"{identity}_{Path('/proc/sys/kernel/random/boot_id').read_text().strip()}"
+
+
+class IdentityLease:
+    """The Lease of the server at an address."""
+
+    def __init__(self, client: Client, name: str, address: str) -> None:
+        self._client, self.name, self.address = client, name, address
+        self._status: dict[str, Any] = {"version": release.VERSION, "formats": release.CLUSTER_FORMATS, "startTime": time.time()}
+        self._changed = asyncio.Event()
+
+    def report(self, **status: Any) -> None:
+        """Add to the status, which is written at once."""
+        self._status |= status
+        self._changed.set()
+
+    @property
+    def reference(self) -> Object:
+        """The Lease as the subject of Events."""
+        return {"apiVersion": LEASES.api_version, "kind": LEASES.kind, "metadata": {"name": self.name, "namespace": NAMESPACE}}
+
+    async def report_problems(self, messages: Mapping[str, str]) -> Object:
+        """Put the problems of components into the status; a `problem_reports.Writer`."""
+        if messages != self._status.get("problems", {}):
+            self.report(problems=dict(messages))
+        return self.reference
+
+    async def delete_former(self, name: str) -> None:
+        """Delete the Lease that this server has left under another name, unless a clone at another address holds it."""
+        with suppress(ApiError):
+            lease = await self._client.get(LEASES, name, NAMESPACE)
+            if address_of(lease) == self.address:
+                await self._client.delete(LEASES, name, NAMESPACE, version=lease["metadata"]["resourceVersion"])
+
+    async def wait(self, seconds: float) -> None:
+        """Wait until the next renewal is due."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(seconds):
+                await self._changed.wait()
+
+    async def renew(self, period: float) -> None:
+        """Renew or create it. period: seconds until the next time. Raises ApiError."""
+        self._changed.clear()
+        now = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+        marks = {ADDRESS: self.address, STATUS: json.dumps(self._status | {"period": period, "renewTime": now})}
+        try:
+            await self._client.patch(LEASES, self.name, NAMESPACE, {"metadata": {"annotations": marks}, "spec": {"renewTime": now}})
+        except NotFound:
+            labels = {**LABELS, "kubernetes.io/hostname": socket.gethostname()}
+            metadata: Object = {"name": self.name, "namespace": NAMESPACE, "labels": labels, "annotations": marks}
+            spec = {"holderIdentity": self.name, "leaseDurationSeconds": DURATION, "renewTime": now}
+            await self._client.create(LEASES, {"apiVersion": LEASES.api_version, "kind": LEASES.kind, "metadata": metadata, "spec": spec})
+
+    async def delete(self) -> None:
+        """Delete it, if that can be done within a second."""
+        try:
+            async with asyncio.timeout(1):
+                await self._client.delete(LEASES, self.name, NAMESPACE)
+        except (ApiError, TimeoutError) as error:
+            log.info("deleting the identity lease failed", lease=self.name, error=reason_of(error))
+
+
+def address_of(lease: Object) -> str:
+    """Return the address of a Lease's server, "" where it is not one of moorings."""
+    return annotation_of(lease, ADDRESS)
+
+
+def status_of(lease: Object) -> dict[str, Any]:
+    """Return a server's status.
+
+    Release 0.1.0 reports none, and leaves the annotation of a later release unchanged. 0.3.0 is the first that reports its startTime.
+    """
+    with suppress(LookupError, TypeError, ValueError):
+        found = json.loads(lease["metadata"]["annotations"][STATUS])
+        if found["renewTime"] == lease["spec"]["renewTime"]:
+            status = OF_FIRST_RELEASE | dict(found)
+            if status["version"] == release.SECOND_VERSION and "startTime" in status:
+                status["version"] = release.THIRD_VERSION
+            return status
+    return OF_FIRST_RELEASE
+
+
+def is_live(lease: Object, now: float) -> bool:
+    """Whether a server has renewed its Lease lately. Pure."""
+    renewed = datetime.fromisoformat(lease.get("spec", {}).get("renewTime", "1970-01-01T00:00:00Z"))
+    return bool(address_of(lease)) and now - renewed.timestamp() < DEAD_AFTER
+
+
+async def list_live_leases(client: Client) -> list[Object]:
+    """Return the Leases of the servers that run. Raises ApiError."""
+    return [lease for lease in (await client.list(LEASES, NAMESPACE, labels=API_SERVER_LEASES)).items if is_live(lease, time.time())]
+
+
+def live_servers(leases: Sequence[Object], now: float) -> list[str]:
+    """Return the addresses of the servers with a recent lease, sorted. Pure."""
+    return sorted({address_of(lease) for lease in leases if is_live(lease, now)})

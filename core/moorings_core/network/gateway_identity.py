@@ -1,0 +1,33 @@
+"""What a Node says about the identity of its gateway. The gateway and the network policies have to read it alike. Pure."""
+
+from __future__ import annotations
+
+from ipaddress import ip_network
+
+from moorings_core.base.addresses import parse_address
+from moorings_core.base.release import SECOND_VERSION
+from moorings_core.ports.gateway import RECOGNIZED, SOURCE_ADDRESSES
+from moorings_core.ports.network import ACCEPTS
+from moorings_core.ports.objects import Object, annotation_of, annotations_of
+
+from . import peers
+
+EARLIER_AGENTS = ("+moorings", f"+moorings.{SECOND_VERSION}")
+"""How the kubeletVersion of releases up to 0.3.0 ends. Unlike an annotation, it does not outlast a downgrade"""
+MAX_ADDRESSES = 2
+
+
+def recognizes_gateways(node: Object) -> bool:
+    """Whether a node's policies know gateways by their source addresses. Those of earlier releases and other plugins don't."""
+    info = (node.get("status") or {}).get("nodeInfo") or {}
+    return annotations_of(node).keys() >= {ACCEPTS, RECOGNIZED} and not info.get("kubeletVersion", "").endswith(EARLIER_AGENTS)
+
+
+def source_addresses(node: Object) -> tuple[str, ...]:
+    """Return the addresses from which a node's gateway connects. A node can claim only addresses of its own pod ranges."""
+    announced = annotation_of(node, SOURCE_ADDRESSES)
+    if not announced or not recognizes_gateways(node):
+        return ()
+    ranges = [ip_network(cidr) for cidr in peers.read(node).peer.pod_cidrs]
+    addresses = map(parse_address, announced.split(",")[:MAX_ADDRESSES])
+    return tuple(str(address) for address in addresses if address and any(address in network for network in ranges))

@@ -1,1 +1,0 @@
-"""What `moorings volume` and `moorings swap storage` do, all through the API. Moves are planned by `swaps.storage.moves`."""

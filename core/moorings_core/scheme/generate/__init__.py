@@ -1,5 +1,0 @@
-"""Generator of `facts.json` from upstream's Go modules: `python -m moorings_core.scheme.generate`, or `make facts`.
-
-A development tool: nothing at run time imports it. Only facts are taken (names, paths, verbs, types, numbers), no sentence and no
-code. Comes in: the module cache of `go`; goes out: one deterministic file in the scheme's folder.
-"""

@@ -1,0 +1,96 @@
+"""`moorings swap storage`: creates the BackendSwap of a class, and shows it and its moves."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Any
+
+from moorings_core.base.command_errors import BadArgument
+from moorings_core.base.terminal.progress import say
+from moorings_core.client.resources import CONFIG_MAPS, STORAGE_CLASSES, VOLUME_MOVES
+from moorings_core.config import load_text
+from moorings_core.config.backends import UnknownBackend, installed
+from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
+from moorings_core.config.parameters import ignored, problems, uses
+from moorings_core.config.storage_choice import drivers, kept_drivers
+from moorings_core.ports.client import Client
+from moorings_core.ports.errors import ApiError
+from moorings_core.ports.objects import Object
+from moorings_core.swaps import swapping
+from moorings_core.swaps.backend_swap import Options, Phase, Spec, Status, section_of, target_of
+from moorings_core.swaps.requests import create_swap, watch_swap
+from moorings_core.volumes.commands import following
+from moorings_core.volumes.commands.verbs import OLD_VOLUMES, NoSuchThing
+from moorings_core.volumes.planning.cluster_view import listed
+from moorings_core.volumes.volume_moves import SWAP
+
+from .class_moves import claim_of
+from .drift import moves_have_begun
+from .driver_set import NodeDriver
+
+
+async def swap_spec(client: Client, name: str, backend: str, given: Mapping[str, Any], options: Options) -> Spec:
+    """Return the swap of an existing class. It shares a pool that the backend has already. Raises MooringsError."""
+    if backend not in installed("storage"):
+        raise UnknownBackend("storage", backend, sorted(installed("storage")))
+    stored = await client.get(CONFIG_MAPS, NAME, NAMESPACE)
+    text = stored["data"][FILE]
+    storage = load_text(text).storage
+    classes = {storage_class["metadata"]["name"] for storage_class in await listed(client, STORAGE_CLASSES)}
+    if name not in classes | {entry.name for entry in storage}:
+        raise NoSuchThing(f"there is no StorageClass {name!r}; the cluster has {', '.join(sorted(classes)) or 'none'}")
+    pool = NodeDriver(backend, drivers(storage, kept_drivers(stored)).get(backend, {})).shared
+    spec: Spec = {"port": "storage", "name": name, "backend": backend, "parameters": {**pool, **given}, "options": options}
+    section = section_of(spec)
+    config = load_text(section.write(text, target_of(spec, section.read(text))))
+    wrong = [problem for use in uses(config) if (use.port, use.backend) == ("storage", backend) for problem in problems(use)]
+    if wrong := [*wrong, *ignored(config)]:
+        raise BadArgument("; ".join(f"--parameter {problem[0].rpartition('.')[2]}: {problem[1]}" for problem in wrong))
+    return spec
+
+
+async def swap_class(client: Client, spec: Spec, report: swapping.Say, *, wait: bool) -> None:
+    """Show a new swap until it has completed; without `wait`, until it is queued or moves volumes. Raises as `watch_swap`."""
+    swap = await create_swap(client, spec)
+    name = swap["metadata"]["name"]
+    show = swapping.SwapProgress(spec, say)
+    try:
+        status = await watch_swap(client, swap, show, lambda status: moves_have_begun(status) or (not wait and _is_queued(status)))
+        count = status.get("state", {}).get("moves", 0)
+        if _is_queued(status):
+            report(f"backendswap/{name} is queued")
+        else:
+            report(f"class {spec['name']} is served by {spec['backend']}; {count} volume{'' if count == 1 else 's'} to move")
+        if count and wait:
+            showing = asyncio.create_task(_show_moves(client, swap))
+            try:
+                await watch_swap(client, swap, lambda status: None if status["phase"] == Phase.VERIFYING else show(status))
+            finally:
+                showing.cancel()
+                await asyncio.gather(showing, return_exceptions=True)
+        if count:
+            say(OLD_VOLUMES if wait else "`moorings volume moves` shows its progress")
+    except (asyncio.CancelledError, KeyboardInterrupt):
+        with suppress(OSError):  # after SIGHUP the terminal is gone
+            say(
+                f"\nthe operation continues in the cluster: `moorings volume moves` shows it, `kubectl delete backendswap {name}` undoes it"
+            )
+        raise
+
+
+async def moves_of(client: Client, swap: Object) -> list[Object]:
+    """Return the moves that a swap has created, in their order. Raises ApiError."""
+    return sorted(await listed(client, VOLUME_MOVES, labels=f"{SWAP}={swap['metadata']['uid']}"), key=claim_of)
+
+
+async def _show_moves(client: Client, swap: Object) -> None:
+    with suppress(ApiError):  # the swap's status has the result
+        moves = await moves_of(client, swap)
+        for number, move in enumerate(moves, 1):
+            await following.follow_one(client, move, f"({number}/{len(moves)}) " if len(moves) > 1 else "")
+
+
+def _is_queued(status: Status) -> bool:
+    return status.get("phase") == Phase.PENDING and bool(status.get("waitingFor"))

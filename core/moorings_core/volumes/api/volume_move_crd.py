@@ -1,0 +1,80 @@
+"""CustomResourceDefinition of VolumeMoves: the data of a claim goes to another volume while its pods run."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS, VOLUME_MOVES
+from moorings_core.kubernetes.api.apiextensions.snapshot_crds import BOOLEAN, INTEGER, TIME, column, definition, rule, structure
+from moorings_core.ports.objects import Object, Resource
+
+TEXT: Object = {"type": "string", "maxLength": 1024}
+NAME: Object = {"type": "string", "maxLength": 253, "minLength": 1}
+SIZE: Object = {"type": "string", "pattern": r"^[1-9][0-9]{0,17}([KMGTP]i|[kMGTP])?$", "maxLength": 20}
+MODE: Object = {"type": "string", "enum": ["ReadWriteOnce", "ReadWriteOncePod", "ReadWriteMany", "ReadOnlyMany"]}
+
+
+def objects() -> Iterator[tuple[Resource, Object]]:
+    """Yield the definition."""
+    columns = [
+        column("Claim", ".spec.claimName"),
+        column("Class", ".spec.storageClassName"),
+        column("Phase", ".status.phase"),
+        column("Message", ".status.message"),
+        column("Age", ".metadata.creationTimestamp", "date"),
+    ]
+    names = {"plural": VOLUME_MOVES.plural, "singular": "volumemove", "kind": VOLUME_MOVES.kind}
+    parts = {"spec": _spec(), "status": _status()}
+    made = definition(names, "Namespaced", parts, ["spec"], columns, group=VOLUME_MOVES.group, versions=(VOLUME_MOVES.version,))
+    yield CUSTOM_RESOURCE_DEFINITIONS, made
+
+
+def _spec() -> Object:
+    fields = {
+        "claimName": about(NAME, "The claim that is moved."),
+        "storageClassName": about(NAME, "The class of the new volume; default: the current class."),
+        "size": about(SIZE, "The size of the new volume; the default and minimum is the current size."),
+        "accessModes": about(_list(MODE, 4), "The access modes of the new volume; default: the current modes."),
+        "nodeName": about(NAME, "The node on which the new volume is created; default: where the claim's pods run."),
+        "zone": about(NAME, "The zone in which the new volume is created."),
+        "volumeName": about(NAME, "A former volume of the claim, in place of a new one."),
+        "discardChanges": about(BOOLEAN, "With volumeName: nothing is copied, the claim gets the data as it was."),
+        "readAll": about(BOOLEAN, "Default true: every byte is compared while the pods are held. False trusts changed block tracking."),
+        "force": about(BOOLEAN, "The containers of pods without a controller are restarted, too."),
+        "keepSeconds": about(INTEGER | {"minimum": 0, "maximum": 1 << 32}, "Until the old volume is forgotten, from completion on."),
+        "after": about(TEXT, "NAMESPACE/NAME of a move that has to end first, unless the pods of another namespace hold it up."),
+    }
+    return structure(fields, required=["claimName"]) | {"x-kubernetes-validations": [rule("self == oldSelf", "Value is immutable")]}
+
+
+def _status() -> Object:
+    side = structure({"volume": TEXT, "node": TEXT, "pod": TEXT, "size": TEXT})
+    sender = {
+        **dict.fromkeys(("session", "error"), TEXT),
+        **dict.fromkeys(("round", "totalBytes", "doneBytes", "writtenBytes", "verifiedAttempt"), INTEGER),
+        **dict.fromkeys(("firstCopyMilliseconds", "firstRoundMilliseconds", "finalRoundMilliseconds"), INTEGER),
+        **dict.fromkeys(("verifying", "converged", "tracked", "failed"), BOOLEAN),
+        "sockets": _list(TEXT, 21),
+    }
+    return structure(
+        {
+            **dict.fromkeys(("phase", "message", "claimUID", "session"), TEXT),
+            **dict.fromkeys(("attempt", "readyPods"), INTEGER),
+            **dict.fromkeys(("startTime", "switchTime", "completionTime"), TIME),
+            "workloads": _list(TEXT, 1000),
+            "source": side,
+            "target": side,
+            "snapshot": structure({"volume": TEXT, "unused": TEXT}),
+            "sender": about(structure(sender), "Written by the agent of the source's node."),
+            "receiver": about(structure({"address": TEXT, "port": INTEGER, "error": TEXT}), "Written by the agent of the target's node."),
+        }
+    )
+
+
+def about(schema: Object, description: str) -> Object:
+    """Return a schema with a description."""
+    return schema | {"description": description}
+
+
+def _list(item: Object, most: int) -> Object:
+    return {"type": "array", "items": item, "maxItems": most}

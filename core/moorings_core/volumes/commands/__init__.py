@@ -1,0 +1,1 @@
+"""What `moorings volume` and `moorings swap storage` do, all through the API. Moves are planned by `planning.moves`."""

@@ -1,0 +1,186 @@
+"""What `moorings volume` does. All raise MooringsError."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from contextlib import suppress
+
+from moorings_core.base.command_errors import SwapTimeout
+from moorings_core.base.compatibility.moved_modules import names_moved_to
+from moorings_core.base.component_helpers.storage_class import class_of
+from moorings_core.base.terminal import output
+from moorings_core.base.terminal.plan_review import TEXT_PREVIEW, Preview
+from moorings_core.base.terminal.plans import Method, PlanStep
+from moorings_core.base.terminal.progress import say
+from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, STATEFUL_SETS, VOLUME_MOVES
+from moorings_core.kubernetes.controllers import timestamps
+from moorings_core.ports.client import Client
+from moorings_core.ports.errors import Forbidden, MooringsError, NotFound
+from moorings_core.ports.losses import Loss, LossKind, ObjectName
+from moorings_core.ports.objects import Key, Object, annotation_of, key_of, name_of
+from moorings_core.volumes.controllers.moves.preflight import Refused, kubectl
+from moorings_core.volumes.controllers.moves.start import is_over
+from moorings_core.volumes.planning import moves
+from moorings_core.volumes.planning.cluster_view import listed, read_view
+from moorings_core.volumes.volume_moves import COMPLETED, FORMER_OF, KEEP_UNTIL, RESUMING, phase_of
+
+from . import following, former_volumes
+
+CANCEL_SECONDS = 120.0
+NO_EXPIRY = "forgotten"
+"""The "kept until" of JSON and YAML, which programs compare; in a table it would read as if the volume were gone"""
+OLD_VOLUMES = "old volumes are kept: `moorings volume forget` deletes them, `moorings volume back` returns to one"
+
+
+class NoSuchThing(MooringsError):
+    """There is no such class, move or former volume."""
+
+    exit_code = 4
+
+
+async def move(
+    client: Client, claim: Key, spec: Object, *, dry_run: bool, wait: bool, any_sector_size: bool = False, preview: Preview = TEXT_PREVIEW
+) -> None:
+    """Move one claim. A return to a former volume first ends a move that only waits for the pods to be Ready."""
+    view = await read_view(client, claim.namespace)
+    unfinished = moves.unfinished(view, claim)
+    if running := [other for other in unfinished if not (spec.get("volumeName") and phase_of(other) == RESUMING)]:
+        advice = f"`moorings volume moves` shows it, `moorings volume cancel -n {claim.namespace} {claim.name}` ends it"
+        raise Refused(f"{claim} is being moved already ({phase_of(running[0])}): {advice}")
+    planned = moves.plan(view, [claim], spec)
+    await moves.require_schedulable(client, planned)
+    notes = [str(planned[0]), *moves.budget_warnings(view, [claim]), *await _template_notes(client, claim, spec)]
+    if dry_run:
+        loss = Loss(LossKind.DATA, "the writes since the last move of", [ObjectName("PersistentVolumeClaim", *claim)])
+        change = f"to {spec.get('volumeName') or 'a new volume'}"
+        preview.show(PlanStep(f"claim {claim}", change, Method.MOVE, losses=[loss] if spec.get("discardChanges") else [], notes=notes))
+        return
+    say("\n".join(notes))
+    await _delete(client, unfinished, CANCEL_SECONDS)
+    await await_moves(client, await moves.create(client, planned, any_sector_size=any_sector_size), wait=wait)
+
+
+async def _template_notes(client: Client, claim: Key, spec: Object) -> list[str]:
+    """A StatefulSet names its claims TEMPLATE-NAME-ORDINAL, and need not own them."""
+    wanted = spec.get("storageClassName")
+    prefix, _, ordinal = claim.name.rpartition("-")
+    if not wanted or not ordinal.isdecimal():
+        return []
+    with suppress(Forbidden):  # a role for moves need not include StatefulSets
+        for stateful_set in await listed(client, STATEFUL_SETS, claim.namespace):
+            for template in stateful_set["spec"].get("volumeClaimTemplates") or ():
+                template_name = (template.get("metadata") or {}).get("name")
+                if f"{template_name}-{name_of(stateful_set)}" == prefix and class_of(template) != wanted:
+                    old = f"class {class_of(template)}" if class_of(template) else "the default class"
+                    return [
+                        f"the next replica of StatefulSet {name_of(stateful_set)} still gets a volume of {old}: "
+                        f"to change its claim template, run `{kubectl('delete statefulset', stateful_set)} --cascade=orphan` "
+                        "and create it again"
+                    ]
+    return []
+
+
+async def back(
+    client: Client, claim: Key, spec: Object, *, dry_run: bool, wait: bool, any_sector_size: bool = False, preview: Preview = TEXT_PREVIEW
+) -> None:
+    """Return a claim to the volume that it had last."""
+    former = {"volumeName": (await former_volumes_of(client, claim))[-1]["metadata"]["name"]}
+    await move(client, claim, spec | former, dry_run=dry_run, wait=wait, any_sector_size=any_sector_size, preview=preview)
+
+
+async def cancel(
+    client: Client, claim: Key, *, dry_run: bool = False, timeout: float = CANCEL_SECONDS, preview: Preview = TEXT_PREVIEW
+) -> None:
+    """End the moves of a claim: one that has not switched yet is undone."""
+    running = await _unfinished(client, claim)
+    if not running:
+        raise NoSuchThing(f"{claim} is not being moved: `moorings volume moves` lists the moves")
+    if dry_run:
+        steps = [
+            PlanStep(f"claim {claim}", f"end move {name_of(other)}", Method.DELETE, notes=[_effect_of_cancel(other)]) for other in running
+        ]
+        preview.show(*steps)
+        return
+    await _delete(client, running, timeout)
+    volume = (await client.get(PERSISTENT_VOLUME_CLAIMS, claim.name, claim.namespace))["spec"].get("volumeName")
+    print(f"{claim} has the volume {volume}" if volume else f"{claim} has no volume")
+
+
+async def show(client: Client, namespace: str, form: str) -> None:
+    """List moves and former volumes."""
+    found = sorted(await listed(client, VOLUME_MOVES, namespace), key=timestamps.created)
+    rows = [following.row(each, await following.driver_says(client, each)) for each in found]
+    kept = [
+        _kept(each) for each in await former_volumes.former_volumes(client) if namespace in ("", former_volumes.claim_of(each).namespace)
+    ]
+    columns = (*following.COLUMNS[:-1], *(("name", "from", "to") if form == "wide" else ()), "message")
+    output.show(form, {"moves": rows, "formerVolumes": kept}, rows, columns)
+    if form in ("table", "wide") and kept:
+        print("\n" * bool(rows), end="")
+        shown = [{**row, "kept until": "you forget it"} if row["kept until"] == NO_EXPIRY else row for row in kept]
+        output.show(form, {}, shown, ("namespace", "claim", "former volume", "class", "size", "kept until"))
+    if form in ("table", "wide") and not rows and not kept:
+        say("no moves, and no former volumes")
+
+
+async def await_moves(client: Client, made: Sequence[Object], *, wait: bool) -> None:
+    """Follow moves, or say how to."""
+    if made and wait:
+        await following.follow(client, made)
+        say(OLD_VOLUMES)
+    elif made:
+        say("`moorings volume moves` shows its progress")
+
+
+async def _unfinished(client: Client, claim: Key) -> list[Object]:
+    return [
+        each
+        for each in await listed(client, VOLUME_MOVES, claim.namespace)
+        if each["spec"]["claimName"] == claim.name and not is_over(each)
+    ]
+
+
+async def former_volumes_of(client: Client, claim: Key) -> list[Object]:
+    """Return at least one. While a claim exists, the volumes of an earlier claim with the same name are not its own."""
+    by_name = kept = await former_volumes.former_volumes(client, claim)
+    with suppress(NotFound):
+        uid = (await client.get(PERSISTENT_VOLUME_CLAIMS, claim.name, claim.namespace))["metadata"]["uid"]
+        kept = [volume for volume in by_name if volume["metadata"]["labels"][FORMER_OF] == uid]
+    if by_name and not kept:
+        raise NoSuchThing(
+            f"only volumes of an earlier claim {claim} are kept: `moorings volume forget --all -n {claim.namespace}` includes them"
+        )
+    if not kept:
+        raise NoSuchThing(f"no former volume of {claim} is kept: `moorings volume moves` lists those that are")
+    return kept
+
+
+def _effect_of_cancel(running: Object) -> str:
+    if phase_of(running) in (RESUMING, COMPLETED):
+        return "the claim has already switched, and both volumes are kept"
+    return f"the claim keeps its volume, and the {'former one stays' if running['spec'].get('volumeName') else 'new one is deleted'}"
+
+
+async def _delete(client: Client, running: Sequence[Object], timeout: float) -> None:
+    for other in running:
+        namespace, name = key_of(other)
+        uid = other["metadata"]["uid"]
+        try:
+            async with asyncio.timeout(timeout):
+                await client.delete(VOLUME_MOVES, name, namespace, uid=uid)
+                while (await client.get(VOLUME_MOVES, name, namespace))["metadata"]["uid"] == uid:
+                    await asyncio.sleep(following.POLL_SECONDS)
+        except NotFound:
+            continue
+        except TimeoutError:
+            raise SwapTimeout(f"move {name} has not stopped after {timeout:g}s: see `moorings volume moves -n {namespace}`") from None
+
+
+def _kept(volume: Object) -> output.Row:
+    claim = former_volumes.claim_of(volume)
+    about = {"former volume": volume["metadata"]["name"], "class": class_of(volume), "size": volume["spec"]["capacity"]["storage"]}
+    return {"namespace": claim.namespace, "claim": claim.name, **about, "kept until": annotation_of(volume, KEEP_UNTIL) or NO_EXPIRY}
+
+
+__getattr__ = names_moved_to("moorings_core.swaps.storage.forgetting")

@@ -1,0 +1,6 @@
+"""The agent's part of VolumeMoves: it runs the mover pods of its node, as processes of `volumes.copier` with the volumes mounted.
+
+What to do comes from the VolumeMove (`volumes.controllers.moves` writes it); how far it is goes to status.sender and status.receiver.
+The same pods carry out backups and restores (`backup_tasks`), and report in status.mover of their task.
+Only `mover_pods` and `node` are imported before a node has its first mover pod.
+"""

@@ -1,0 +1,52 @@
+"""What decides on moves, read once from the API into the form that controllers see."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Sequence
+
+from moorings_core.client import resources
+from moorings_core.kubernetes.controllers.framework import Cache, View
+from moorings_core.ports.client import Client
+from moorings_core.ports.errors import MooringsError, NotFound
+from moorings_core.ports.objects import Object, Resource
+from moorings_core.volumes.controllers.moves.controller import VolumeMoveController
+
+PAGE = 500
+
+
+class TooOld(MooringsError):
+    """The cluster's server knows no VolumeMoves."""
+
+
+async def read_view(client: Client, namespace: str = "") -> View:
+    """Return claims, pods and moves of a namespace or all, and the cluster's volumes, classes and nodes. Raises ApiError, TooOld."""
+    controller = VolumeMoveController()
+    watches = [*controller.watches(), *filter(None, [controller.adopt(resources.VOLUME_MOVES)])]
+    caches = {watch.resource: Cache(watch.resource, time.monotonic) for watch in watches}
+    everywhere = (resources.CSI_STORAGE_CAPACITIES,)
+    lists = await asyncio.gather(
+        *(listed(client, each, namespace if each.namespaced and each not in everywhere else "") for each in caches)
+    )
+    for watch, items in zip(watches, lists, strict=True):
+        for name, function in watch.indexes.items():
+            caches[watch.resource].add_index(name, function)
+        for obj in items:
+            caches[watch.resource].observe(None, obj)
+    return View(caches)
+
+
+async def listed(client: Client, resource: Resource, namespace: str = "", *, labels: str = "") -> Sequence[Object]:
+    """Return a collection, read in pages. Raises ApiError, TooOld."""
+    try:
+        page = await client.list(resource, namespace, labels=labels, limit=PAGE)
+    except NotFound:
+        if resource == resources.VOLUME_MOVES:
+            raise TooOld("this cluster's server can't move volumes: upgrade it and the agents first") from None
+        return ()
+    items = list(page.items)
+    while page.continue_:
+        page = await client.list(resource, namespace, labels=labels, limit=PAGE, continue_=page.continue_)
+        items += page.items
+    return items

@@ -1,0 +1,145 @@
+"""Backups of volume data: what the API server, the controllers, the agents and the command line all know of their objects.
+
+A *task* is a VolumeBackup, a VolumeRestore or a RepositoryRequest. One mover pod carries it out and reports in status.mover.
+"""
+
+from __future__ import annotations
+
+import re
+from calendar import monthrange
+from typing import TypedDict
+from zoneinfo import ZoneInfo
+
+from moorings_core.base.compatibility.moved_modules import names_moved_to
+from moorings_core.base.component_helpers.volume_marks import AWAITS_DATA, GROUP, is_task_reference
+from moorings_core.base.values import cron
+from moorings_core.ports.objects import Key, Object, annotations_of
+
+PENDING, PREPARING, RUNNING, COMPLETED, FAILED = "Pending", "Preparing", "Running", "Completed", "Failed"
+PERIODS = ("last", "hourly", "daily", "weekly", "monthly", "yearly")
+"""The fields of a retention policy, named as the --keep-* options of `restic forget`"""
+OK, INCOMPLETE, DAMAGED = "ok", "incomplete", "damaged"
+"""The states of a backup. INCOMPLETE: its set was never finished, or another backup of the set is missing or damaged"""
+PARTIAL_DATA = f"{GROUP}/partial-data"
+"""Annotation of a waiting claim: the volume that a restore found empty and began to write, and which the next one may clear"""
+BINDING_PREFIXES = ("pv.kubernetes.io/", "volume.kubernetes.io/", "volume.beta.kubernetes.io/storage-provisioner", f"{GROUP}/")
+LEAP_YEAR = 2000
+PASSWORD = "password"
+ACCESS_KEY, SECRET_KEY, SESSION_TOKEN, AUTHORITY = "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "ca.crt"
+AWS_ENDPOINT = "https://s3.amazonaws.com"
+PUBLIC_ENDPOINTS = (AWS_ENDPOINT, "https://storage.googleapis.com")
+"""Endpoints that every user may name. Any other one could be a service that only nodes can reach"""
+COPIED_RESTIC = "/opt/moorings/restic"
+"""Where `cluster create` and `apply` put the file of machines.restic"""
+RECENT_RESTIC = r"^restic (0\.(1[89]|[2-9][0-9])|[1-9])"
+"""The output of `restic version` from 0.18 on, for `re` and `grep -E`.
+
+0.17 restores non-UTF-8 link targets and has exit codes for causes; 0.18 selects extended attributes and reports errors as JSON.
+"""
+_SEGMENTS = r"(/(?!\.\.?(/|$))[^/\x00-\x1f\x7f]+)"
+_BUCKET = re.compile(r"s3://[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](/(?!\.\.?(/|$))[A-Za-z0-9._=+@-]+)*")
+_DIRECTORY = re.compile(f"{_SEGMENTS}+")
+_ENDPOINT = re.compile(r"https?://([A-Za-z0-9.-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?")
+
+
+class BackupEntry(TypedDict):
+    """A backup in a repository. size: of the volume; request: of its claim; node: where it was read.
+
+    source is `snapshot`, `paused` or `live`. The fields from claimUID to wholeNamespace are empty in backups of release 0.3.
+    """
+
+    id: str
+    time: str
+    namespace: str
+    claim: str
+    volumeMode: str
+    accessModes: list[str]
+    size: str
+    request: str
+    source: str
+    schedule: str
+    node: str
+    dataBytes: int
+    addedBytes: int
+    claimUID: str
+    storageClass: str
+    encrypted: bool
+    set: str
+    setSize: int
+    wholeNamespace: bool
+    state: str
+
+
+def waiting_claim(claim: Object) -> Object:
+    """Return a copy of a claim that has no volume and waits for a restore."""
+    annotations = {name: value for name, value in annotations_of(claim).items() if not name.startswith(BINDING_PREFIXES)}
+    metadata = claim["metadata"] | {"annotations": annotations | {AWAITS_DATA: "true"}}
+    spec = {
+        field: value for field, value in claim["spec"].items() if field not in ("volumeName", "selector", "dataSource", "dataSourceRef")
+    }
+    return claim | {"metadata": metadata, "spec": spec, "status": {"phase": "Pending"}}
+
+
+def paths_problem(spec: Object) -> str:
+    """Return what is wrong with the paths of a VolumeRestore, or ""."""
+    paths = spec.get("paths") or ()
+    if paths and (spec.get("salvage") or spec.get("volumeMode") == "Block"):
+        return "paths can't be selected from a block volume, or together with salvage"
+    for path in paths:
+        if "\0" in path or not {"", ".", ".."}.isdisjoint(path.split("/")):
+            return f"{path[:200]!r} is not a path below the volume's root: expected one such as db/file, without `.` or `..`"
+    return ""
+
+
+def task_owner(obj: Object) -> Object | None:
+    """Return the owner reference that names a task, if there is one."""
+    owners: list[Object] = obj["metadata"].get("ownerReferences") or []
+    return next(filter(is_task_reference, owners), None)
+
+
+def is_finished(task: Object) -> bool:
+    """Whether a task has completed or failed."""
+    return (task.get("status") or {}).get("phase") in (COMPLETED, FAILED)
+
+
+def repository_key(obj: Object) -> Key:
+    """Return the BackupRepository of a task or a schedule. A RepositoryRequest can't name one in another namespace."""
+    namespace = obj["spec"].get("repositoryNamespace") if obj["kind"] != "RepositoryRequest" else None
+    return Key(namespace or obj["metadata"]["namespace"], obj["spec"]["repositoryName"])
+
+
+def secret_names(repository: Object) -> list[str]:
+    """Return the Secrets that a BackupRepository names in its namespace."""
+    return [name for field in ("passwordSecretName", "credentialsSecretName") if (name := repository["spec"].get(field))]
+
+
+def is_directory(url: str) -> bool:
+    """Whether a repository's address is a directory of the nodes."""
+    return url.startswith("/")
+
+
+def schedule_problem(spec: Object) -> str:
+    """Return what is wrong with the cron expression or time zone of a BackupSchedule, or ""."""
+    try:
+        zone, expression = cron.split_zone(spec["schedule"].strip())
+        times = cron.parse(expression)
+        ZoneInfo(zone or spec.get("timeZone") or "UTC")
+    except (ValueError, KeyError, OSError) as error:
+        return f"the schedule {spec['schedule']!r} or its time zone is not valid: {error}"
+    if not times.every and not times.either_day and all(min(times.days) > monthrange(LEAP_YEAR, month)[1] for month in times.months):
+        return f"the schedule {spec['schedule']!r} is not valid: none of its months has such a day, so it would never run"
+    return ""
+
+
+def address_problem(url: str, endpoint: str) -> str:
+    """Return what is wrong with a repository's address, or "". None of restic's other backends passes, since some run programs."""
+    if not (_DIRECTORY if is_directory(url) else _BUCKET).fullmatch(url):
+        return f"{url[:200]!r} is not a repository address: expected s3://BUCKET/PREFIX or an absolute directory, without `.` or `..`"
+    if endpoint and is_directory(url):
+        return "a directory has no endpoint"
+    if endpoint and not _ENDPOINT.fullmatch(endpoint):
+        return f"{endpoint[:200]!r} is not an endpoint: expected https://HOST or http://HOST:PORT, without a path"
+    return ""
+
+
+__getattr__ = names_moved_to("moorings_core.base.component_helpers.volume_marks")

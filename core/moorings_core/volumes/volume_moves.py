@@ -1,0 +1,54 @@
+"""VolumeMoves: phases, and the labels and annotations by which the controller, the agents and the command line know their objects."""
+
+from __future__ import annotations
+
+from moorings_core.base.compatibility.moved_modules import names_moved_to
+from moorings_core.base.component_helpers.volume_marks import FORGOTTEN, FORMER, ROLE, role_of
+from moorings_core.ports.objects import Object, annotation_of
+
+PENDING, PROVISIONING, COPYING, HOLDING, SWITCHING, RESUMING = "Pending", "Provisioning", "Copying", "Holding", "Switching", "Resuming"
+COMPLETED, FAILED = "Completed", "Failed"
+FORMER_OF = "storage.moorings.dev/former-volume-of"
+"""Label of a volume that is kept after a move: the uid of its claim"""
+POLICY = "storage.moorings.dev/reclaim-policy"
+"""Annotation of a volume with a role, which is retained meanwhile: its own reclaim policy"""
+MOVED_AT, KEEP_UNTIL = "storage.moorings.dev/moved-at", "storage.moorings.dev/keep-until"
+INCOMPLETE = "storage.moorings.dev/incomplete"
+"""Annotation of a former volume that a move back to it may have begun to overwrite: the uid of the first such move, or `true`"""
+READ_ON = "storage.moorings.dev/read-on-node"
+"""Annotation of a former volume: the node on which its move read it"""
+RETURNED = "storage.moorings.dev/returned"
+"""Annotation of a volume that a user has moved its claim back to, so that it differs from its class on purpose"""
+SWAP = "storage.moorings.dev/swap"
+"""Label of the moves of a BackendSwap, and annotation of the volumes that they leave: its uid, with `-back` in a rollback"""
+ANY_SECTOR_SIZE = "storage.moorings.dev/allow-sector-size-change"
+"""Annotation of a VolumeMove: with `true`, a raw block volume may get another logical sector size"""
+GROUP = "storage.moorings.dev/move-group"
+"""Annotation of the VolumeMoves of a namespace that pause their pods together: a name, a slash, and their number"""
+GROUP_STALLED_AT = "storage.moorings.dev/group-stalled-at"
+"""Annotation of a VolumeMove: since when another move of its group does not copy"""
+MAX_GROUP = 16
+"""Each move of a group runs a copier process on the same node"""
+
+
+def phase_of(move: Object) -> str:
+    """Return the phase of a move."""
+    return str((move.get("status") or {}).get("phase") or PENDING)
+
+
+def is_former(volume: Object) -> bool:
+    """Whether a volume is kept for the claim that was moved away from it, and has not been given to another one since."""
+    claim = (volume["spec"].get("claimRef") or {}).get("uid")
+    return role_of(volume) == FORMER and claim is not None and (volume["metadata"].get("labels") or {}).get(FORMER_OF) == claim
+
+
+def forgetting(volume: Object) -> Object:
+    """Return the patch by which a former volume gets its own reclaim policy back: with Delete, its driver deletes it."""
+    metadata = {"annotations": {ROLE: FORGOTTEN, KEEP_UNTIL: None}, "labels": {FORMER_OF: None}}
+    return {
+        "metadata": {**metadata, "resourceVersion": volume["metadata"]["resourceVersion"]},
+        "spec": {"persistentVolumeReclaimPolicy": annotation_of(volume, POLICY) or "Retain"},
+    }
+
+
+__getattr__ = names_moved_to("moorings_core.base.component_helpers.volume_marks")
