@@ -57,6 +57,18 @@ def name_of(obj: Object) -> str:
     return name
 
 
+def namespace_of(obj: Object) -> str:
+    """Return an object's namespace, which is "" if the object is cluster-scoped."""
+    namespace: str = obj["metadata"].get("namespace", "")
+    return namespace
+
+
+def resource_version_of(obj: Object) -> str:
+    """Return the resourceVersion of a stored object."""
+    version: str = obj["metadata"]["resourceVersion"]
+    return version
+
+
 def uid_of(obj: Object) -> str:
     """Return the UID of a stored object."""
     uid: str = obj["metadata"]["uid"]
@@ -86,6 +98,21 @@ def annotation_of(obj: Object, key: str) -> str:
 def finalizers_of(obj: Object) -> Sequence[str]:
     """Return an object's finalizers."""
     return obj["metadata"].get("finalizers") or ()
+
+
+def owner_references_of(obj: Object) -> Sequence[Object]:
+    """Return the references to an object's owners."""
+    return obj["metadata"].get("ownerReferences") or ()
+
+
+def spec_of(obj: Mapping[str, Any]) -> Object:
+    """Return an object's spec, or an empty one."""
+    return obj.get("spec") or {}
+
+
+def status_of(obj: Mapping[str, Any]) -> Object:
+    """Return an object's status, or an empty one."""
+    return obj.get("status") or {}
 
 
 def condition_of(obj: Object, kind: str) -> Object | None:
