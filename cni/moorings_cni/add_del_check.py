@@ -19,8 +19,10 @@ from .errors import CniError
 from .protocol import Call
 
 log = get_logger(__name__)
-LOOPBACK, PLUGIN, IPAM = "loopback", "moorings-cni", "moorings-ipam"
-"""Names under which the executable is installed; the configuration says which is meant."""
+# Names under which the executable is installed; the configuration says which is meant.
+LOOPBACK = "loopback"
+PLUGIN = "moorings-cni"
+IPAM = "moorings-ipam"
 
 
 async def answer(network: Network, environment: Mapping[str, str], stdin: bytes) -> tuple[int, str]:

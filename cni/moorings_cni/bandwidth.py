@@ -12,9 +12,11 @@ from moorings_core.kernel.rtnetlink import Request
 from moorings_core.kernel.rtnetlink.qdiscs import TokenBucket, put_bucket
 from moorings_core.ports.network import Attachment
 
-LEAST_BURST, LONGEST_BURST = 1 << 16, 0.25
-"""Bytes, and seconds at full rate. Runtimes ask for a burst of hundreds of megabytes where a pod only names a rate: it would
-not be limited for its first minutes."""
+# Bytes, and seconds at full rate. Runtimes ask for a burst of hundreds of megabytes where a pod only names a rate: it would
+# not be limited for its first minutes.
+LEAST_BURST = 1 << 16
+LONGEST_BURST = 0.25
+
 QUEUE = 0.1
 """Seconds at full rate that packets may wait."""
 MAX_BUFFER = 1 << 28

@@ -53,7 +53,8 @@ from .site_mtus import SiteMtus
 
 log = get_logger(__name__)
 SHADOWED = "another plugin's list"
-PERIOD, CALM = 2.0, 0.25
+PERIOD = 2.0
+CALM = 0.25
 FIXED_PARAMETERS = ("confDir", "binDir", "blockSize")
 ROUTING_TRANSPORTS = frozenset({"vxlan", "routed", "underlay", "wireguard"})
 """Known to give each peer a route. A transport of another package may rely on the default route"""

@@ -24,7 +24,8 @@ from .pod_mtu import IPV6_MINIMUM
 from .routes import State
 
 PROTOCOL = 80
-POD_PRIORITY, REPLY_PRIORITY = 20070, 20071
+POD_PRIORITY = 20070
+REPLY_PRIORITY = 20071
 REPLY_TABLE = 7700
 ADDRESS_TABLES = range(REPLY_TABLE + 1, REPLY_TABLE + 1025)
 """One routing table for each egress address that this node's pods use"""
@@ -32,7 +33,8 @@ HOPS: Mapping[int, IPv4Address | IPv6Address] = {4: IPv4Address("169.254.128.0")
 """Plus the number of a table: its next hop, which only stands for a permanent neighbour entry"""
 EVERYWHERE = {4: ip_network("0.0.0.0/0"), 6: ip_network("::/0")}
 OVERHEAD = {4: 50, 6: 70}
-NETDEV, TABLE = 5, "moorings_egress"
+NETDEV = 5
+TABLE = "moorings_egress"
 INGRESS = f"""
 add table netdev {TABLE}
 delete table netdev {TABLE}

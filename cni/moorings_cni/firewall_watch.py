@@ -24,8 +24,10 @@ from .nat_rules import INET
 log = get_logger(__name__)
 TABLE = "moorings_watch"
 COMPONENT = "firewall"
-BEFORE, AFTER = -4, 1000
-"""Priorities: after NetworkPolicies and the tunnel's guard, which drop on purpose; and after firewalld (10) and SELinux (50)"""
+# Priorities: after NetworkPolicies and the tunnel's guard, which drop on purpose; and after firewalld (10) and SELinux (50)
+BEFORE = -4
+AFTER = 1000
+
 PERIOD = 5.0
 LEAST_LOST = 2
 FORGET_SECONDS = 600.0

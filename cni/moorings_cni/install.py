@@ -24,7 +24,9 @@ CONFIG_NAMES = (CONFIG_NAME, FIRST_CONFIG_NAME)
 HOLD_CONFIG_NAME = "00-0-0-moorings-hold.conflist"
 """See `pod_hold`"""
 CAPABILITIES = ("portMappings", "bandwidth", "ipRanges", "dns", "ips", "mac")
-PLUGIN, IPAM, LOOPBACK = "moorings-cni", "moorings-ipam", "loopback"
+PLUGIN = "moorings-cni"
+IPAM = "moorings-ipam"
+LOOPBACK = "loopback"
 SIGNATURE = b"the network server of this node is not running"
 """In the client of every release, in every language"""
 MAX_SCRIPT = 1 << 18

@@ -18,8 +18,9 @@ from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError, Peer
 log = get_logger(__name__)
 PROTOCOL = 77
 """Of routes to other nodes' pod ranges (rtm_protocol)."""
-NODES, PRIORITY = 77, 20077
-"""The table that leads pods' packets to other nodes' own addresses, and the place of the rules that ask it, before the main table."""
+# The table that leads pods' packets to other nodes' own addresses, and the place of the rules that ask it, before the main table.
+NODES = 77
+PRIORITY = 20077
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,7 +13,8 @@ from moorings_core.ports.network import Network
 from . import add_del_check
 
 log = get_logger(__name__)
-MOST, PATIENCE = 4 << 20, 100.0
+MOST = 4 << 20
+PATIENCE = 100.0
 COUNTED_COMMANDS = ("ADD", "DEL", "CHECK", "GC", "STATUS")
 calls = Counter[tuple[str, bool]]()
 """Answered calls of this process, by command and success"""

@@ -35,7 +35,8 @@ from .pod_network import PodNetwork
 from .server import Server
 
 log = get_logger(__name__)
-PERIOD, CALM = 2.0, 0.25
+PERIOD = 2.0
+CALM = 0.25
 
 
 @dataclass(frozen=True, slots=True)

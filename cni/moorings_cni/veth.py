@@ -26,7 +26,8 @@ from . import bandwidth
 
 PREFIX = "mo"
 HOST_MAC = "ee:ee:ee:ee:ee:ee"
-GATEWAY4, GATEWAY6 = "169.254.1.1", "fe80::1"
+GATEWAY4 = "169.254.1.1"
+GATEWAY6 = "fe80::1"
 IGNORE_ALL = 8
 """arp_ignore: do not reply for all local addresses. Source: Documentation/networking/ip-sysctl.rst"""
 GATEWAY6_ADDRESS = ip_interface(f"{GATEWAY6}/64")

@@ -9,7 +9,9 @@ from moorings_core.ports.parameters import Parameter, SecretUse
 
 from .errors import InvalidRequest
 
-ENCRYPTED, KEY_DERIVATION, PASSPHRASE = "encrypted", "keyDerivation", "encryptionPassphrase"
+ENCRYPTED = "encrypted"
+KEY_DERIVATION = "keyDerivation"
+PASSPHRASE = "encryptionPassphrase"
 CLASS_PARAMETERS = (ENCRYPTED, KEY_DERIVATION)
 DERIVATIONS = {
     "argon2id": ("--pbkdf", "argon2id", "--pbkdf-force-iterations", "4", "--pbkdf-memory", "65536", "--pbkdf-parallel", "4"),

@@ -17,7 +17,8 @@ from .volumes import Volumes
 
 CONTEXT = "csi.storage.k8s.io/ephemeral"
 INLINE = "inline/"
-SIZE, FS_TYPE = "size", "fsType"
+SIZE = "size"
+FS_TYPE = "fsType"
 
 
 class Ephemeral:

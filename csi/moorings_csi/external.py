@@ -25,7 +25,8 @@ from .errors import StorageError
 from .registration import registered
 from .server import STOP_GRACE
 
-SOCKET_SECONDS, POLL_SECONDS = 30.0, 0.05
+SOCKET_SECONDS = 30.0
+POLL_SECONDS = 0.05
 
 
 @dataclass(frozen=True, slots=True)

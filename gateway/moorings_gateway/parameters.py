@@ -14,12 +14,15 @@ from moorings_core.ports.parameters import Capability, Declaration, Parameter, a
 
 from .resources import GROUP
 
-NODE_PORTS, IDLE_SECONDS, MAX_CONNECTIONS = "28000-29999", 600, 20_000
+NODE_PORTS = "28000-29999"
+IDLE_SECONDS = 600
+MAX_CONNECTIONS = 20_000
 RELOAD_GRACE_SECONDS = 86400
 MAX_TRUSTED_PROXIES = 1000
 MAX_LISTENERS = 64
 """Of one Gateway. Source: the Gateway API's GatewaySpec"""
-READ, WRITE = ["get", "list", "watch"], ["create", "update", "patch", "delete"]
+READ = ["get", "list", "watch"]
+WRITE = ["create", "update", "patch", "delete"]
 WITH_STATUS = (
     "gatewayclasses",
     "gateways",

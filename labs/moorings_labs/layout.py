@@ -26,8 +26,10 @@ SUBNETS = 200
 FORMAT_1_RANGE = IPv4Network("100.64.0.0/16")
 DEFAULT_RANGES = ("198.19.128.0/17", "10.213.0.0/16", "172.27.0.0/16")
 """Tried in order. The first is reserved for tests (RFC 2544), so it hides no LAN. Tailscale drops all sources in 100.64.0.0/10"""
-FIRST_NODE, MAX_NODES = 10, 190
-"""The first node's place in the lab's subnet, and how many there are before those of balancers (see `load_balancer_pool`)"""
+# The first node's place in the lab's subnet, and how many there are before those of balancers (see `load_balancer_pool`)
+FIRST_NODE = 10
+MAX_NODES = 190
+
 FIRST_BALANCER = 200
 LAST_BALANCER = 239
 

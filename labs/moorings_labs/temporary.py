@@ -21,7 +21,8 @@ from .cluster import CommandFailed, run
 from .machine_side import runs_on_machine
 
 MOORINGS = [sys.executable, "-m", "moorings_core.cli"]
-UP_SECONDS, UNDO_SECONDS = 180.0, 90.0
+UP_SECONDS = 180.0
+UNDO_SECONDS = 90.0
 Source = str | os.PathLike[str] | Mapping[str, Any]
 """A cluster file: its text, its path, or its content as a dict"""
 counter = itertools.count()

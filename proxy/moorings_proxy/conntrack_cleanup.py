@@ -20,7 +20,8 @@ from moorings_core.ports.proxy import ServiceEntry, ServicePort
 
 from .endpoint_slots import EndpointSlots, serving
 
-UDP, SCTP = 17, 132
+UDP = 17
+SCTP = 132
 TCP = 6
 PROTOCOLS = {"UDP": UDP, "SCTP": SCTP}
 

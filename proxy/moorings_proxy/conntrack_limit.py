@@ -15,7 +15,9 @@ from moorings_core.kernel import conntrack
 log = get_logger(__name__)
 TIMEOUTS = {"established": 24 * 3600, "close_wait": 3600}
 """Seconds for which TCP flows in these states are tracked"""
-PER_CPU, LEAST, MOST = 32_768, 131_072, 1_048_576
+PER_CPU = 32_768
+LEAST = 131_072
+MOST = 1_048_576
 
 
 def desired_limit(cpus: int) -> int:

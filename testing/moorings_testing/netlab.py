@@ -26,7 +26,10 @@ from moorings_core.kernel.namespaces import call_in, enter
 
 T = TypeVar("T")
 counter = itertools.count()
-WORLD, NODE, WORLD6, NODE6 = "172.30.0.1", "172.30.0.2", "fd30::1", "fd30::2"
+WORLD = "172.30.0.1"
+NODE = "172.30.0.2"
+WORLD6 = "fd30::1"
+NODE6 = "fd30::2"
 
 
 def end_tunnel_daemons(netns: str) -> None:

@@ -14,8 +14,9 @@ from .client import Api, Item, matching
 from .disk_reads import Reads, read_tags
 from .tags import CLUSTER
 
-XEN_LIMIT, NITRO_LIMIT = 39, 27
-"""Where EC2 doesn't say: instances on Xen have volumes apart from network interfaces, others share one limit"""
+# Where EC2 doesn't say: instances on Xen have volumes apart from network interfaces, others share one limit
+XEN_LIMIT = 39
+NITRO_LIMIT = 27
 
 
 class Limits:

@@ -16,7 +16,8 @@ from moorings_core.ports.disks import DiskRefused, DiskRequest
 TYPES = ("gp3", "gp2", "io2", "io1", "st1", "sc1", "standard")
 LEAST_GIB = {"io1": 4, "io2": 4}
 """What a smaller request becomes. Types that start at 125 GiB are left to EC2 to refuse: nobody wants to pay for that much by surprise"""
-TAG, UNTAG = "tagSpecification", "tagDeletion"
+TAG = "tagSpecification"
+UNTAG = "tagDeletion"
 CREATE = (
     "type",
     "iops",
@@ -39,8 +40,10 @@ SNAPSHOT_MISSING = (
     "lockCoolOffPeriod",
     "outpostArn",
 )
-IOPS_TAG, GROWING_IOPS_TAG = "moorings.dev/iops-per-gib", "moorings.dev/iops-grow"
-"""Tags of volumes whose IOPS follow their size"""
+# Tags of volumes whose IOPS follow their size
+IOPS_TAG = "moorings.dev/iops-per-gib"
+GROWING_IOPS_TAG = "moorings.dev/iops-grow"
+
 _RESERVED_TAGS = ("aws:", "kubernetes.io", "moorings.dev", "CSIVolumeName", "CSIVolumeSnapshotName")
 _PLACEHOLDERS = {"PVCNamespace": "pvc/namespace", "PVCName": "pvc/name", "PVName": "pv/name"}
 

@@ -10,7 +10,8 @@ from moorings_cloud.engine.errors import InvalidConfiguration
 
 from .tags import Tags, cluster_tag, of_pairs
 
-PUBLIC_ROLE, INTERNAL_ROLE = "kubernetes.io/role/elb", "kubernetes.io/role/internal-elb"
+PUBLIC_ROLE = "kubernetes.io/role/elb"
+INTERNAL_ROLE = "kubernetes.io/role/internal-elb"
 
 
 @dataclass(frozen=True, slots=True)

@@ -23,7 +23,9 @@ from .rules import client_rules
 from .shared_access import EVERYONE, EVERYONE_IPV6, is_open, shared_group
 from .tags import CLUSTER, reserved
 
-GROUP, TARGETS, BALANCER = "security-group", "target-group", "load-balancer"
+GROUP = "security-group"
+TARGETS = "target-group"
+BALANCER = "load-balancer"
 LIMIT = 32
 """Characters in a name of Elastic Load Balancing"""
 MOST_TARGETS = 500

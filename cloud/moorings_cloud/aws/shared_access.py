@@ -27,7 +27,8 @@ from .tags import cluster_tag
 STACK = "cluster"
 MOST_PORTS = 10
 """Ranges of ports that a node's group gets at most for each protocol: it has 60 rules, and others need theirs"""
-EVERYONE, EVERYONE_IPV6 = "0.0.0.0/0", "::/0"
+EVERYONE = "0.0.0.0/0"
+EVERYONE_IPV6 = "::/0"
 Group = Literal["clients", "nodes"]
 
 

@@ -17,8 +17,9 @@ from .context import Cloud
 from .node_plan import Machines, fate, has_taint
 from .nodes import is_of
 
-MOST_NODES, READY_NODES = 48, 2
-"""For more nodes a list is used, whose pages have 500 machines or more. Ready nodes are looked up with them to check the answer"""
+# For more nodes a list is used, whose pages have 500 machines or more. Ready nodes are looked up with them to check the answer
+MOST_NODES = 48
+READY_NODES = 2
 
 
 class Answer(NamedTuple):

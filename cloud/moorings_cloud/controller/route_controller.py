@@ -32,8 +32,10 @@ from .stack_queue import StackQueue
 log = get_logger(__name__)
 ROUTES = "routes"
 """The stack of all routes"""
-CHANGED, FAILED = "routes of changed nodes", "routes that failed"
-"""Parts of it. Each has its own entry in the queue, so that a change of a node ends no back-off"""
+# Parts of it. Each has its own entry in the queue, so that a change of a node ends no back-off
+CHANGED = "routes of changed nodes"
+FAILED = "routes that failed"
+
 CREATED = ("False", "RouteCreated", "RouteController created a route")
 MISSING = ("True", "NoRouteCreated", "RouteController failed to create a route")
 

@@ -39,8 +39,10 @@ from .services import (
 from .shared_resources import SharedResources
 
 log = get_logger(__name__)
-POLL_SECONDS, START_SECONDS = 5.0, 30.0
-"""How often a load balancer is looked at that has no address yet, and one that has and does not serve yet: AWS needs minutes for that"""
+# How often a load balancer is looked at that has no address yet, and one that has and does not serve yet: AWS needs minutes for that
+POLL_SECONDS = 5.0
+START_SECONDS = 30.0
+
 LASTING_ERRORS = (InvalidConfiguration, QuotaExceeded, ForeignResource, AccessDenied, ResourceInUse)
 """Errors that the next try is unlikely to cure"""
 IN_USE_SECONDS = 600.0

@@ -17,9 +17,12 @@ from moorings_core.base.log import get_logger
 from moorings_core.ports.errors import ApiError
 
 log = get_logger(__name__)
-AT_ONCE, RESERVED = 16, 4
-MOST, SOON = 300.0, 30.0
-"""The longest back-off in seconds, and that after errors which pass by themselves. Source: maxRetryDelay of upstream's controller"""
+AT_ONCE = 16
+RESERVED = 4
+# The longest back-off in seconds, and that after errors which pass by themselves. Source: maxRetryDelay of upstream's controller
+MOST = 300.0
+SOON = 30.0
+
 Handle = Callable[[str], Awaitable[float | None]]
 """Returns the seconds after which a stack is looked at again, None: not before it is added again. Backs off by raising."""
 

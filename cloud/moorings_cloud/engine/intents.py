@@ -18,7 +18,8 @@ from moorings_core.ports.errors import AlreadyExists, NotFound
 from moorings_core.ports.objects import Object
 
 log = get_logger(__name__)
-NAMESPACE, NAME = "kube-system", "moorings-cloud-intents"
+NAMESPACE = "kube-system"
+NAME = "moorings-cloud-intents"
 
 
 class Intent(NamedTuple):

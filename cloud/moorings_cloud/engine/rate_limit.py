@@ -26,7 +26,8 @@ HALVED_SECONDS = 1.0
 SLOWEST = 0.05
 """The share of the configured rate that is left in a long throttling"""
 RECOVERY_SECONDS = 60.0
-ATTEMPTS, ATTEMPTS_WITHOUT_ANSWER = 5, 3
+ATTEMPTS = 5
+ATTEMPTS_WITHOUT_ANSWER = 3
 LONGEST_PAUSE = 8.0
 
 

@@ -15,7 +15,8 @@ from .model import Observed, Resource, ResourceKey
 from .plan import Step, plan
 from .provider import ResourceTypes
 
-THREADS, DELETING_THREADS = 16, 4
+THREADS = 16
+DELETING_THREADS = 4
 ROUNDS = 3
 """Plans in a row for one stack: what was there already is compared once it is known"""
 

@@ -18,7 +18,8 @@ from .paths import Json, last, path_of
 from .settings import Settings
 
 log = get_logger(__name__)
-SERVICE, STACK = "instances", "routes"
+SERVICE = "instances"
+STACK = "routes"
 
 
 class AliasRanges:

@@ -14,7 +14,8 @@ from moorings_cloud.engine.errors import InvalidConfiguration
 from moorings_core.base.values.durations import seconds_of
 from moorings_core.ports.objects import Object, annotations_of
 
-GKE, GOOGLE = "networking.gke.io/", "cloud.google.com/"
+GKE = "networking.gke.io/"
+GOOGLE = "cloud.google.com/"
 TYPES = (f"{GKE}load-balancer-type", f"{GOOGLE}load-balancer-type")
 GLOBAL_ACCESS = f"{GKE}internal-load-balancer-allow-global-access"
 SUBNETS = (f"{GKE}load-balancer-subnet", f"{GKE}internal-load-balancer-subnet")

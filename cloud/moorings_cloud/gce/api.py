@@ -30,10 +30,15 @@ from .settings import Settings
 PUBLIC = "https://compute.googleapis.com"
 API_VERSION = "2026-11-01"
 """The version that Google's client asks for. Calls without the client send it, too, so that the API behaves alike for both"""
-BURST, BURST_SECONDS = 250, 12.5
-"""Compute Engine counts calls by the minute ("Rate quotas"): with these the default rate stays below its 1,500"""
-TIMEOUT, WAIT_TIMEOUT, PATIENCE = 60.0, 150.0, 900.0
-"""Seconds for an answer; for one of `wait`, which takes up to two minutes; and for an operation"""
+# Compute Engine counts calls by the minute ("Rate quotas"): with these the default rate stays below its 1,500
+BURST = 250
+BURST_SECONDS = 12.5
+
+# Seconds for an answer; for one of `wait`, which takes up to two minutes; and for an operation
+TIMEOUT = 60.0
+WAIT_TIMEOUT = 150.0
+PATIENCE = 900.0
+
 MOST_RESULTS = 500
 """The most that a page has"""
 PLAIN_HTTP = ""

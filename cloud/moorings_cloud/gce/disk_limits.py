@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 SMALL = ("f1-micro", "g1-small", "e2-micro", "e2-small", "e2-medium")
-SMALL_LIMIT, LIMIT = 15, 127
+SMALL_LIMIT = 15
+LIMIT = 127
 BY_SIZE: Mapping[str, Sequence[tuple[int, int]]] = {
     "c4": ((2, 7), (4, 15), (24, 31), (48, 63), (96, 127)),
     "c4a": ((2, 7), (8, 15), (48, 31), (72, 63)),

@@ -40,14 +40,17 @@ MISSING = (
     "pd-type",
     "disk-type-preference",
 )
-MODIFY, MODIFY_MISSING = ("iops", "throughput"), ("type",)
-SNAPSHOT, SNAPSHOT_MISSING = ("storage-locations", "labels"), ("snapshot-type", "image-family", "resource-tags")
+MODIFY = ("iops", "throughput")
+MODIFY_MISSING = ("type",)
+SNAPSHOT = ("storage-locations", "labels")
+SNAPSHOT_MISSING = ("snapshot-type", "image-family", "resource-tags")
 HIGHLY_AVAILABLE = "hyperdisk-balanced-high-availability"
 LEAST_GIB = {"hyperdisk-balanced": 4, HIGHLY_AVAILABLE: 4, "hyperdisk-ml": 4}
 """What a smaller request becomes. Types that start at hundreds are left to Google to refuse: nobody wants to pay for so much by surprise"""
 OWNER_LABEL = "moorings_cluster"
 MIB = 1 << 20
-_LABEL_KEY, _LABEL_VALUE = re.compile(r"[a-z][a-z0-9_-]{0,62}"), re.compile(r"[a-z0-9_-]{0,63}")
+_LABEL_KEY = re.compile(r"[a-z][a-z0-9_-]{0,62}")
+_LABEL_VALUE = re.compile(r"[a-z0-9_-]{0,63}")
 
 
 class Plan(NamedTuple):

@@ -22,7 +22,8 @@ from .paths import Json, Mark, mark_of, plain_address
 from .ports import EVERYTHING
 
 log = get_logger(__name__)
-RULES, ADDRESSES = "forwarding_rules", "addresses"
+RULES = "forwarding_rules"
+ADDRESSES = "addresses"
 
 
 class FrontendChange:

@@ -12,7 +12,9 @@ Json = dict[str, Any]
 """A resource as the API has it"""
 URL = "https://www.googleapis.com/compute/v1/"
 """Source: the API's reference; groups of backends have to be named by a full URL with this host"""
-CLUSTER, STACK, RESOURCE = "moorings.dev/cluster", "moorings.dev/stack", "moorings.dev/resource"
+CLUSTER = "moorings.dev/cluster"
+STACK = "moorings.dev/stack"
+RESOURCE = "moorings.dev/resource"
 
 
 def path_of(url: str) -> str:

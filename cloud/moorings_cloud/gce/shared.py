@@ -15,8 +15,10 @@ from .paths import machine_of
 from .settings import Settings
 
 STACK = "cluster"
-NODE_PORT, NODE_PATH = 10256, "/healthz"
-"""Where the proxy of each node says whether it takes traffic"""
+# Where the proxy of each node says whether it takes traffic
+NODE_PORT = 10256
+NODE_PATH = "/healthz"
+
 HEALTH_PORTS = range(30_000, 32_768)
 """healthCheckNodePorts are from here, unless the API server was given another range"""
 PROBES = {

@@ -15,7 +15,8 @@ from moorings_core.base import extras
 
 T = TypeVar("T")
 LOCAL = "qemu:///system"
-KEEPALIVE_SECONDS, KEEPALIVE_COUNT = 5, 3
+KEEPALIVE_SECONDS = 5
+KEEPALIVE_COUNT = 3
 
 
 class NoHypervisor(InvalidConfiguration):

@@ -12,7 +12,8 @@ from xml.etree.ElementTree import Element
 
 OWNER = "https://moorings.dev/libvirt/1"
 """The namespace of our element in a domain's <metadata>"""
-GIB, MIB = 1 << 30, 1 << 20
+GIB = 1 << 30
+MIB = 1 << 20
 UNITS = {"b": 1, "bytes": 1, "KB": 1000, "k": 1 << 10, "KiB": 1 << 10, "MB": 10**6, "M": MIB, "MiB": MIB, "GB": 10**9, "G": GIB, "GiB": GIB}
 AGENT = "org.qemu.guest_agent.0"
 CONVENTIONAL_SLOTS = 31

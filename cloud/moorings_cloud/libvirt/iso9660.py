@@ -9,8 +9,14 @@ import struct
 from collections.abc import Mapping
 
 SECTOR = 2048
-DESCRIPTOR, TERMINATOR, PATHS, PATHS_BIG_ENDIAN, ROOT, FILES = range(16, 22)
-"""Numbers of sectors. Before them is room for the system, which stays empty"""
+# Numbers of sectors. Before them is room for the system, which stays empty
+DESCRIPTOR = 16
+TERMINATOR = 17
+PATHS = 18
+PATHS_BIG_ENDIAN = 19
+ROOT = 20
+FILES = 21
+
 DIRECTORY = 2
 """Flag of a directory's record"""
 

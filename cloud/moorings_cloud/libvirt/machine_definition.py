@@ -13,7 +13,8 @@ SPARE_PORTS = 24
 OWN_PORTS = 8
 """For three disks, the interface, the random source, and libvirt's USB controller, serial controller and balloon"""
 REPORT_SERIAL = "moorings-report"
-CPUS, MEMORY = 2, 2 * GIB
+CPUS = 2
+MEMORY = 2 * GIB
 ElementTree.register_namespace("moorings", OWNER)
 
 

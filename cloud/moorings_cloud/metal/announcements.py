@@ -7,8 +7,10 @@ from __future__ import annotations
 import heapq
 from collections.abc import Iterator
 
-GAPS, GAPS6 = (0.2, 0.8, 1.0, 2.0), (1.0, 1.0, 2.0)
-"""Seconds between the announcements after a node has taken an address; IPv6 demands a second at least (RFC 4861, 7.2.6)"""
+# Seconds between the announcements after a node has taken an address; IPv6 demands a second at least (RFC 4861, 7.2.6)
+GAPS = (0.2, 0.8, 1.0, 2.0)
+GAPS6 = (1.0, 1.0, 2.0)
+
 EVERY = 30.0
 """Seconds between later ones: switches forget where an address is after some minutes without a frame from it"""
 

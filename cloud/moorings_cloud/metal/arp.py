@@ -9,8 +9,10 @@ import struct
 from dataclasses import dataclass
 
 ETH_P_ARP = 0x0806
-REQUEST, REPLY = 1, 2
-BROADCAST, UNKNOWN = b"\xff" * 6, bytes(6)
+REQUEST = 1
+REPLY = 2
+BROADCAST = b"\xff" * 6
+UNKNOWN = bytes(6)
 FIXED = struct.Struct(">HHHBBH")
 """EtherType, hardware type, protocol type, lengths of both addresses, operation"""
 END = 42

@@ -32,8 +32,10 @@ FIELD = "cloud.parameters.bgp"
 FIELDS = ("asn", "nodeASNs", "hold", "communities", "localPref", "peers")
 KNOWN = {"no-export": "65535:65281", "no-advertise": "65535:65282"}
 """Communities by name. Source: RFC 1997"""
-COALESCE, CHECK, RETRY = 0.05, 5.0, 2.0
-"""Seconds: between a change and bird's next configuration; between looks whether bird runs; after a failure"""
+# Seconds: between a change and bird's next configuration; between looks whether bird runs; after a failure
+COALESCE = 0.05
+CHECK = 5.0
+RETRY = 2.0
 
 
 @dataclass(frozen=True, slots=True)

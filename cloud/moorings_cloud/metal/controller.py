@@ -29,7 +29,8 @@ from .pool_status import PoolStatusWriter
 from .pools import Pool
 
 log = get_logger(__name__)
-COALESCE, RETRY = 0.01, 1.0
+COALESCE = 0.01
+RETRY = 1.0
 POOLS_TIMEOUT = 10.0
 """Seconds for which the start waits for pools that are objects; after that it goes on with those of the cluster file"""
 SOURCE = "moorings-metal"

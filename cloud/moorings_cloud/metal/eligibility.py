@@ -18,7 +18,10 @@ from moorings_core.ports.network import EGRESS_HELD
 from moorings_core.ports.objects import Key, Object, key_of
 
 SERVICE_NAME = "kubernetes.io/service-name"
-RANKS = READY, DRAINING, ENDING = range(3)
+READY = 0
+DRAINING = 1
+ENDING = 2
+RANKS = (READY, DRAINING, ENDING)
 """Of an endpoint on a usable node, the best first"""
 K = TypeVar("K")
 

@@ -18,8 +18,10 @@ from .announcer import LinkAnnouncer
 from .closed_flows import ClosedFlows
 
 log = get_logger(__name__)
-ASK, QUESTIONS = 0.5, 4
-"""Seconds between two questions to a predecessor, and after how many without an answer it is gone"""
+# Seconds between two questions to a predecessor, and after how many without an answer it is gone
+ASK = 0.5
+QUESTIONS = 4
+
 REWRITE = handover_table.KEPT_SECONDS / 3
 
 

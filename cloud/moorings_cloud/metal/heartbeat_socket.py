@@ -18,8 +18,10 @@ from moorings_core.kernel.rtnetlink import Link
 from .heartbeat import PORT
 
 log = get_logger(__name__)
-BURST, LARGEST = 256, 2048
-ALL_HOSTS, ALL_NODES = "255.255.255.255", "ff02::1"
+BURST = 256
+LARGEST = 2048
+ALL_HOSTS = "255.255.255.255"
+ALL_NODES = "ff02::1"
 NETWORK_CONTROL = 0xC0
 """Precedence of what keeps a network going, above users' traffic (RFC 4594)"""
 

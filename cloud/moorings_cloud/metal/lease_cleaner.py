@@ -18,8 +18,9 @@ NAMESPACE = "kube-system"
 PREFIX = "metal-"
 SERVICE = "moorings.dev/service"
 """Annotation that names the Service of a Lease"""
-DELAY, RETRY = 3.0, 30.0
-"""DELAY: seconds in which a node that has not seen the end of a Service yet may write its Lease"""
+# DELAY: seconds in which a node that has not seen the end of a Service yet may write its Lease
+DELAY = 3.0
+RETRY = 30.0
 
 
 def lease_name(service: Object) -> str:

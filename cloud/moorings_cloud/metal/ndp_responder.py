@@ -17,11 +17,19 @@ from collections.abc import Callable, Collection, Iterable
 from .responder import Responder
 
 ETH_P_IPV6 = 0x86DD
-ICMPV6, SOLICITATION, ADVERTISEMENT = 58, 135, 136
-SOLICITED, OVERRIDE = 0x40000000, 0x20000000
-SOURCE_LINK_ADDRESS, TARGET_LINK_ADDRESS = 1, 2
-HEAD, TYPE, TARGET, END = 14, 54, 62, 78
-"""Where the IPv6 header, the ICMPv6 message and a solicitation's target begin, and where that ends"""
+ICMPV6 = 58
+SOLICITATION = 135
+ADVERTISEMENT = 136
+SOLICITED = 0x40000000
+OVERRIDE = 0x20000000
+SOURCE_LINK_ADDRESS = 1
+TARGET_LINK_ADDRESS = 2
+# Where the IPv6 header, the ICMPv6 message and a solicitation's target begin, and where that ends
+HEAD = 14
+TYPE = 54
+TARGET = 62
+END = 78
+
 SO_ATTACH_FILTER = 26
 FILTER = (
     (0x28, 0, 0, 12), (0x15, 0, 6, ETH_P_IPV6),  # half-word at 12: the protocol

@@ -21,7 +21,10 @@ from functools import lru_cache
 
 from .heartbeat import Claims
 
-BEAT, SILENCE, FENCE, LISTEN = 0.15, 0.9, 0.75, 0.4
+BEAT = 0.15
+SILENCE = 0.9
+FENCE = 0.75
+LISTEN = 0.4
 DOUBT = 0.5
 """Seconds in which it is looked often whether the link is alive"""
 SPREAD = 0.2

@@ -17,9 +17,11 @@ from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, NotFou
 from moorings_core.ports.objects import Object, Resource
 
 log = get_logger(__name__)
-GROUP, VERSION = "metal.moorings.dev", "v1beta1"
+GROUP = "metal.moorings.dev"
+VERSION = "v1beta1"
 POOLS = Resource(GROUP, VERSION, "ipaddresspools", "IPAddressPool", False)
-RETRY_SECONDS, POLL_SECONDS = 2.0, 0.05
+RETRY_SECONDS = 2.0
+POLL_SECONDS = 0.05
 TEXT: Object = {"type": "string"}
 COUNT: Object = {"type": "integer", "format": "int64"}
 

@@ -32,7 +32,8 @@ if TYPE_CHECKING:
     from .metallb.objects import MetalLbObjects
 
 log = get_logger(__name__)
-RETRY, COALESCE = 1.0, 0.01
+RETRY = 1.0
+COALESCE = 0.01
 NEIGHBOURS = 8
 READY_SECONDS = 15.0
 """How long a new speaker leaves bird as it is while the Node is not Ready"""

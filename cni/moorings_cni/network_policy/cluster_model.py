@@ -20,8 +20,11 @@ from .model import INGRESS, LAST_PORT, PROTOCOLS, UNREADABLE, IpBlock, Port, Sel
 VERSIONS = CLUSTER_NETWORK_POLICIES
 CLUSTER_POLICIES = VERSIONS[0]
 GROUP = CLUSTER_POLICIES.group
-ADMIN, BASELINE = "Admin", "Baseline"
-ACCEPT, DENY, PASS = "Accept", "Deny", "Pass"
+ADMIN = "Admin"
+BASELINE = "Baseline"
+ACCEPT = "Accept"
+DENY = "Deny"
+PASS = "Pass"
 ALL_PODS = Selector("", LabelSelector(), LabelSelector())
 EVERYWHERE = (IpBlock(ip_network("0.0.0.0/0")), IpBlock(ip_network("::/0")))
 

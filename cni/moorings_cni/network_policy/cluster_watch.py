@@ -16,11 +16,14 @@ from moorings_core.ports.objects import Key, Object, Resource
 from .cluster_model import GROUP, VERSIONS
 
 log = get_logger(__name__)
-PERIOD, RETRY = 10.0, 1.0
-"""Seconds between two looks for the CRD; after a failure"""
+# Seconds between two looks for the CRD; after a failure
+PERIOD = 10.0
+RETRY = 1.0
+
 MOST_READ = 100
 """Up to so many policies are read directly for a new pod. With more, the watch's are used"""
-COMPONENT, TOPIC = "network-policy", "cluster policies"
+COMPONENT = "network-policy"
+TOPIC = "cluster policies"
 
 
 async def served_version(client: Client) -> Resource | None:

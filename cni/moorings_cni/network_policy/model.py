@@ -16,10 +16,12 @@ from moorings_core.base.scheme.selectors import LabelSelector, from_label_select
 from moorings_core.ports.objects import Key, Object, key_of
 
 log = get_logger(__name__)
-INGRESS, EGRESS = "Ingress", "Egress"
+INGRESS = "Ingress"
+EGRESS = "Egress"
 PROTOCOLS = {"TCP": 6, "UDP": 17, "SCTP": 132}
 LAST_PORT = 65535
-CONFIG_HASH, MIRROR = "kubernetes.io/config.hash", "kubernetes.io/config.mirror"
+CONFIG_HASH = "kubernetes.io/config.hash"
+MIRROR = "kubernetes.io/config.mirror"
 UNREADABLE = (AttributeError, KeyError, TypeError, ValueError)
 Network = IPv4Network | IPv6Network
 

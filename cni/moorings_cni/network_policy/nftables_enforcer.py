@@ -43,7 +43,10 @@ from .size_limits import ClusterTooLarge, TooLarge
 from .static_rules import TABLE
 
 log = get_logger(__name__)
-COALESCE, PERIOD, RETRY, CALM = 0.005, 2.0, 0.5, 0.25
+COALESCE = 0.005
+PERIOD = 2.0
+RETRY = 0.5
+CALM = 0.25
 PATIENCE = 3.0
 """Timeout in seconds for the API's answer on a pod that is being attached."""
 START = 30.0

@@ -32,7 +32,8 @@ from moorings_core.ports.network import VTEP_MAC, NetworkError, Peer, PeerChange
 from moorings_core.ports.node import NodeContext
 
 log = get_logger(__name__)
-OVERHEAD4, OVERHEAD6 = 50, 70
+OVERHEAD4 = 50
+OVERHEAD6 = 70
 PROBE_MTU = 1280
 
 

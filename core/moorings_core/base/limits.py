@@ -136,14 +136,16 @@ MAX_HTTP2_STREAMS = 100
 """Requests at once on one HTTP/2 connection; each counts as a connection in its user's share. Source: k8s.io/apiserver
 pkg/server/secure_serving.go, MaxConcurrentStreams"""
 
-MAX_HTTP2_HEADER_BYTES, MAX_HTTP2_CONTINUATIONS = 8 * 1024, 16
-"""The headers of one HTTP/2 message, compressed or not, and its frames after the first: to decode as many takes some 3 ms"""
+# The headers of one HTTP/2 message, compressed or not, and its frames after the first: to decode as many takes some 3 ms
+MAX_HTTP2_HEADER_BYTES = 8 * 1024
+MAX_HTTP2_CONTINUATIONS = 16
 
 MAX_HTTP2_SETTINGS = 32
 """Different settings of an HTTP/2 peer: h2 stores unknown ones too"""
 
-MAX_HTTP2_CONTROL_FRAMES, HTTP2_CONTROL_SECONDS = 1000, 10.0
-"""Frames of one connection in this time that advance no request: resets, pings, settings, refused requests, unearned window updates"""
+# Frames of one connection in this time that advance no request: resets, pings, settings, refused requests, unearned window updates
+MAX_HTTP2_CONTROL_FRAMES = 1000
+HTTP2_CONTROL_SECONDS = 10.0
 
 RESERVED_DESCRIPTORS = 64
 """File descriptors that clients' connections leave free for the server's own files and connections"""
@@ -170,11 +172,13 @@ upstream's --audit-log-truncate-max-event-size is 100 KiB where truncation is sw
 MAX_METRIC_SERIES = 4096
 """Sets of labels of one metric that the API server keeps: its built-in resources have about a thousand"""
 
-MAX_PLANNED_NODES, MAX_PLANNED_PODS = 50_000, 1_000_000
-"""Machines and tasks at once in `moorings simulate`, and those that `moorings what-if` adds: each takes some 2 KB"""
+# Machines and tasks at once in `moorings simulate`, and those that `moorings what-if` adds: each takes some 2 KB
+MAX_PLANNED_NODES = 50_000
+MAX_PLANNED_PODS = 1_000_000
 
-MAX_TRACE_LINES, MAX_TRACE_LINE_LENGTH = 100_000_000, 16 * 1024
-"""Lines of a trace, and characters of one, after gzip is undone"""
+# Lines of a trace, and characters of one, after gzip is undone
+MAX_TRACE_LINES = 100_000_000
+MAX_TRACE_LINE_LENGTH = 16 * 1024
 
 MAX_MANIFEST_BYTES = 32 * 1024 * 1024
 """One file of `moorings what-if --add`"""
@@ -245,9 +249,12 @@ MAX_SWAP_CHOICE_BYTES = 32 * 1024
 """Parameters and settings of a BackendSwap as JSON: two swaps with two choices each have to fit into annotations"""
 MAX_EGRESS_ADDRESSES = 256
 """In one Namespace's annotation"""
-MAX_DNS_NAMES, MAX_DNS_ADDRESSES = 500, 16
-"""Entries of services.dns.hosts and of rewrites, and addresses of one host"""
-MAX_DNS_STUB_DOMAINS, MAX_DNS_STUB_SERVERS = 64, 8
+# Entries of services.dns.hosts and of rewrites, and addresses of one host
+MAX_DNS_NAMES = 500
+MAX_DNS_ADDRESSES = 16
+
+MAX_DNS_STUB_DOMAINS = 64
+MAX_DNS_STUB_SERVERS = 8
 MAX_DNS_ALIASES = 8
 """Rewrites that lead to each other"""
 MAX_DNS_NAME_BYTES = 28 * 1024

@@ -18,7 +18,8 @@ from moorings_core.base.log import get_logger
 from moorings_core.ports.errors import first_cause
 
 log = get_logger(__name__)
-RESTART_FIRST, RESTART_MOST = 0.2, 10.0
+RESTART_FIRST = 0.2
+RESTART_MOST = 10.0
 STABLE_SECONDS = 30.0
 RECOVERED_SECONDS = 15.0
 """How long a restarted component has to run before its failure is no longer shown"""

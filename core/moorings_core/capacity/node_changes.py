@@ -23,7 +23,8 @@ from moorings_core.ports.objects import Object
 from . import trace_values
 from .errors import BadInput
 
-HOSTNAME, OF_CONDITIONS = "kubernetes.io/hostname", ("node.kubernetes.io/", "node.cloudprovider.kubernetes.io/")
+HOSTNAME = "kubernetes.io/hostname"
+OF_CONDITIONS = ("node.kubernetes.io/", "node.cloudprovider.kubernetes.io/")
 KEYS = (CPU, MEMORY, PODS, STORAGE, "like", "label", "taint")
 
 

@@ -27,7 +27,8 @@ from .trace_objects import NAMESPACE, node_of, pod_of, pod_spec
 
 SERIES = ("cpu", "memory", "machines", "running", "waiting")
 """The values of the timeline; cpu and memory are the requested shares of what the machines have"""
-TASK_ENDS, MACHINES_GO = 0, 1
+TASK_ENDS = 0
+MACHINES_GO = 1
 
 
 @dataclass(slots=True)

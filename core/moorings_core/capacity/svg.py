@@ -8,10 +8,19 @@ import re
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
-WIDTH, LEFT, RIGHT, PLOT_HEIGHT = 900, 64, 28, 130
-BLUE, ORANGE, GREEN, RED, GREY = "#0072b2", "#e69f00", "#009e73", "#d55e00", "#8c8c8c"
-"""Told apart with any colour vision"""
-LABEL_WIDTH, CHARACTER_WIDTH = 330, 7
+WIDTH = 900
+LEFT = 64
+RIGHT = 28
+PLOT_HEIGHT = 130
+# Told apart with any colour vision
+BLUE = "#0072b2"
+ORANGE = "#e69f00"
+GREEN = "#009e73"
+RED = "#d55e00"
+GREY = "#8c8c8c"
+
+LABEL_WIDTH = 330
+CHARACTER_WIDTH = 7
 OPENING = '<svg xmlns="http://www.w3.org/2000/svg" {size} role="img" font-family="sans-serif" font-size="12" fill="#222222">'
 DRAWN_HERE = re.compile(OPENING.format(size=f'width="{WIDTH}" [^>]+').encode())
 """Matches the start of a picture's file"""

@@ -18,7 +18,8 @@ from . import trace_values
 from .errors import BadInput
 
 T = TypeVar("T")
-MACHINE, JOB = "machine", "job"
+MACHINE = "machine"
+JOB = "job"
 REQUIRED = ("time", "kind", CPU, MEMORY)
 RESOURCES = (CPU, MEMORY, STORAGE, PODS, "gpu")
 """Beside these, a column with "/" in its name is an extended resource"""

@@ -17,10 +17,13 @@ from .trace import JOB, MACHINE, Row
 
 SHAPES = {(32, 128): 535, (32, 64): 307, (32, 192): 80, (64, 256): 63, (16, 64): 10, (32, 32): 3, (32, 8): 1, (32, 248): 1}
 """(cores, GiB) -> of a thousand machines"""
-MEDIAN_TASK, LARGEST_TASK = 0.035, 0.45
-"""Shares of the largest machine"""
+# Shares of the largest machine
+MEDIAN_TASK = 0.035
+LARGEST_TASK = 0.45
+
 PRODUCTION = 100
-MEAN_SECONDS, MEAN_LOAD = 7200, 0.55
+MEAN_SECONDS = 7200
+MEAN_LOAD = 0.55
 
 
 def machines(random: Random, count: int) -> list[Row]:

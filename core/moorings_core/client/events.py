@@ -27,15 +27,19 @@ from .resources import EVENTS
 log = get_logger(__name__)
 EventType = Literal["Normal", "Warning"]
 MAX_QUEUE = 20_000
-BACKLOG, BATCH = 100, 20
-"""When more events than the first wait, the second number of them is written at once"""
+# When more events than the first wait, the second number of them is written at once
+BACKLOG = 100
+BATCH = 20
+
 MAX_RATE = 400
 """Events a second of a backlog: they yield to the work that they are about"""
 MAX_NAME = 236
 """What is left of 253 characters for the name of the object in that of its event"""
 REMEMBERED = 4096
-MAX_SIMILAR, SIMILAR_SECONDS = 10, 600.0
-BURST, REFILL_SECONDS = 25, 300.0
+MAX_SIMILAR = 10
+SIMILAR_SECONDS = 600.0
+BURST = 25
+REFILL_SECONDS = 300.0
 
 
 @dataclass(slots=True)

@@ -60,7 +60,8 @@ def notify(handlers: Iterable[Handler], old: Object | None, new: Object | None, 
             log.exception("change handler failed", resource=resource.plural, object=str(key_of(new or old or {"metadata": {}})))
 
 
-RETRY_FIRST, RETRY_MOST = 0.1, 5.0
+RETRY_FIRST = 0.1
+RETRY_MOST = 5.0
 STEADY_SECONDS = 1.0
 """After a watch that has lasted so long the back-off starts over"""
 

@@ -16,7 +16,8 @@ from moorings_core.base.log import get_logger
 
 K = TypeVar("K", bound=Hashable)
 log = get_logger(__name__)
-INITIAL_BACKOFF, MAX_BACKOFF = 0.2, 30.0
+INITIAL_BACKOFF = 0.2
+MAX_BACKOFF = 30.0
 
 
 class KeyedWorker(Generic[K]):

@@ -24,7 +24,8 @@ from .kubeconfig import Credentials
 from .resources import ENDPOINT_SLICES
 
 log = get_logger(__name__)
-PERIOD, PROBE_SECONDS = 1.0, 2.0
+PERIOD = 1.0
+PROBE_SECONDS = 2.0
 LONGEST_PAUSE = 10.0
 """While no server is ready: each look at the others is a TLS handshake with each"""
 DISCOVERY_SECONDS = 10.0

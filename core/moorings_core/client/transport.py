@@ -23,8 +23,10 @@ CONNECT_TIMEOUT = 10.0
 MAX_HEAD_BYTES = 256 * 1024
 READ_SIZE = 64 * 1024
 MAX_IDLE_SECONDS = 30.0  # seconds; below the keep-alive time of any server worth talking to, so that few idle connections die under us
-SPARE, SURPLUS_SECONDS = 2, 2.0
-"""Idle connections that stay open, and the time after which those beyond are closed: a burst's would cost memory on both ends"""
+# Idle connections that stay open, and the time after which those beyond are closed: a burst's would cost memory on both ends
+SPARE = 2
+SURPLUS_SECONDS = 2.0
+
 IDEMPOTENT = frozenset({"GET", "HEAD", "OPTIONS"})
 TOKEN = re.compile(r"[!#$%&'*+\-.^_`|~0-9A-Za-z]+")
 TARGET = re.compile(r"[\x21-\x7e\x80-\xff]+")

@@ -12,7 +12,10 @@ from .yaml_documents import read
 from .yaml_reader import Cursor, Parser, any_text, boolean, choice, free_form, list_of, parse_document, record, text
 
 LEVELS = ("None", "Metadata", "Request", "RequestResponse")
-NOTHING, METADATA, REQUEST, RESPONSE = range(4)
+NOTHING = 0
+METADATA = 1
+REQUEST = 2
+RESPONSE = 3
 STAGES = ("RequestReceived", "ResponseStarted", "ResponseComplete", "Panic")
 
 

@@ -15,7 +15,10 @@ from moorings_core.base.values.quantity import to_int
 from moorings_core.ports.parameters import Check, Parameter
 from moorings_core.ports.shapes import Anything, Flag, ListOf, Record, Shape, Size, Text, Whole, Words
 
-TRUE_OR_FALSE, AMOUNT, PATH, RANGES = "true or false", "amount such as 2Gi", "path", "list of ranges"
+TRUE_OR_FALSE = "true or false"
+AMOUNT = "amount such as 2Gi"
+PATH = "path"
+RANGES = "list of ranges"
 TEXT = Text(converts=(int, float))
 """What a backend reads with `str`"""
 CLASS_TEXT = Text(converts=(int, float, bool))

@@ -21,7 +21,8 @@ from .scheduler_plugins import API_VERSION, MAX_WEIGHT, checked, enabled_plugins
 from .yaml_documents import read
 from .yaml_reader import Cursor, any_text, boolean, choice, integer, list_of, number, parse_document, text
 
-MAX_PROFILES, MAX_EXTENDERS = 64, 16
+MAX_PROFILES = 64
+MAX_EXTENDERS = 16
 VERBS = ("filterVerb", "prioritizeVerb", "preemptVerb", "bindVerb")
 
 

@@ -31,7 +31,8 @@ POINTS = (
     "bind",
     "postBind",
 )
-_FILTER, _SCORE = ("preFilter", "filter"), ("preScore", "score")
+_FILTER = ("preFilter", "filter")
+_SCORE = ("preScore", "score")
 PLUGINS: Mapping[str, tuple[int, Sequence[str]]] = {
     "SchedulingGates": (0, ("preEnqueue",)),
     "PrioritySort": (0, ("queueSort",)),

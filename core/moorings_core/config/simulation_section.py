@@ -28,7 +28,8 @@ from .yaml_reader import (
     with_schema,
 )
 
-MOST_NODES, MOST_PODS = 50_000, 10_000
+MOST_NODES = 50_000
+MOST_PODS = 10_000
 TAINT = r"([^=:]+)(?:=([^=:]*))?:(NoSchedule|PreferNoSchedule|NoExecute)"
 
 

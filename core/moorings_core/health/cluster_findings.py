@@ -20,7 +20,8 @@ from moorings_core.ports.findings import Finding
 from moorings_core.ports.node import FOLLOWS_SWAPS
 from moorings_core.ports.objects import Object, condition_of, key_of, name_of
 
-AGENT_LOG, SERVER_LOG = "journalctl -u moorings-agent, on {}", "journalctl -u moorings-server, on {}"
+AGENT_LOG = "journalctl -u moorings-agent, on {}"
+SERVER_LOG = "journalctl -u moorings-server, on {}"
 NAMED = 5
 PRESSURES = ("MemoryPressure", "DiskPressure", "PIDPressure")
 ERRORS = {component: f"moorings.dev/{component}-error" for component in ("network", "proxy", "storage")}

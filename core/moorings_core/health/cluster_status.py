@@ -18,7 +18,8 @@ from moorings_core.ports.findings import Finding, Verdict
 from .cluster_findings import SERVER_LOG
 from .survey import ServerFacts, survey
 
-CERTIFICATES, BACKUP = "moorings_certificate_expiration_timestamp_seconds", "moorings_backup_last_success_timestamp_seconds"
+CERTIFICATES = "moorings_certificate_expiration_timestamp_seconds"
+BACKUP = "moorings_backup_last_success_timestamp_seconds"
 LAYOUT = Layout(
     columns=("{verdict} {area:12}", "{text}"),
     keys={"area": "area", "text": "text", "advice": "advice", "topic": "topic"},

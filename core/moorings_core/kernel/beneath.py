@@ -9,9 +9,15 @@ import ctypes
 import os
 import struct
 
-OPENAT2, FSOPEN, FSCONFIG, FSMOUNT = 437, 430, 431, 432
-NO_XDEV, NO_SYMLINKS, BENEATH = 0x01, 0x04, 0x08
-CLOEXEC, CMD_CREATE = 1, 6
+OPENAT2 = 437
+FSOPEN = 430
+FSCONFIG = 431
+FSMOUNT = 432
+NO_XDEV = 0x01
+NO_SYMLINKS = 0x04
+BENEATH = 0x08
+CLOEXEC = 1
+CMD_CREATE = 6
 _libc = ctypes.CDLL(None, use_errno=True)
 
 

@@ -16,10 +16,14 @@ from pathlib import Path
 from . import tracepoints
 from .block_devices import SECTOR
 
-WRITTEN, DISCARDED = 6, 13
-"""Fields of a device's file `stat`, in sectors"""
-RING_BYTES, DRAIN_SECONDS = 1 << 20, 0.02
-"""A ring holds 13,000 events, so that one processor may complete 600,000 writes a second"""
+# Fields of a device's file `stat`, in sectors
+WRITTEN = 6
+DISCARDED = 13
+
+# A ring holds 13,000 events, so that one processor may complete 600,000 writes a second
+RING_BYTES = 1 << 20
+DRAIN_SECONDS = 0.02
+
 MAX_RANGES = 4_000_000
 """Between two calls of `take`; with more the writes count as unknown"""
 

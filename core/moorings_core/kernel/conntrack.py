@@ -18,16 +18,26 @@ from .namespaces import call_in
 from .nftables import wire
 from .socket_buffers import SO_RCVBUFFORCE, force_buffer
 
-NETLINK_NETFILTER, SUBSYSTEM, GET, DELETE = 12, 1 << 8, 1, 2
-TUPLE_ORIGINAL, TUPLE_REPLY, PROTOINFO, FILTER = 1, 2, 4, 25
+NETLINK_NETFILTER = 12
+SUBSYSTEM = 1 << 8
+GET = 1
+DELETE = 2
+TUPLE_ORIGINAL = 1
+TUPLE_REPLY = 2
+PROTOINFO = 4
+FILTER = 25
 CLOSED = (b"\7", b"\10")
 """TCP_CONNTRACK_TIME_WAIT and TCP_CONNTRACK_CLOSE. Source: linux/netfilter/nf_conntrack_tcp.h"""
-STATUS, STATUS_MASK = 3, 26
+STATUS = 3
+STATUS_MASK = 26
 SEEN_REPLY = 1 << 1
 """Source: linux/netfilter/nf_conntrack_common.h"""
-LIMIT, BUCKETS = "net/netfilter/nf_conntrack_max", Path("/sys/module/nf_conntrack/parameters/hashsize")
+LIMIT = "net/netfilter/nf_conntrack_max"
+BUCKETS = Path("/sys/module/nf_conntrack/parameters/hashsize")
 FILTER_SOURCE_IP = 1 << 0
-FILTER_DESTINATION_IP, FILTER_PROTOCOL, FILTER_DESTINATION_PORT = 1 << 1, 1 << 3, 1 << 5
+FILTER_DESTINATION_IP = 1 << 1
+FILTER_PROTOCOL = 1 << 3
+FILTER_DESTINATION_PORT = 1 << 5
 
 
 class Tuple(NamedTuple):

@@ -14,8 +14,11 @@ from .nftables import wire
 
 NEW = 0
 CREATE_ONLY = 0x400 | 0x200
-STATUS, TIMEOUT = 3, 7
-SEEN_REPLY, ASSURED, CONFIRMED = 2, 4, 8
+STATUS = 3
+TIMEOUT = 7
+SEEN_REPLY = 2
+ASSURED = 4
+CONFIRMED = 8
 ESTABLISHED = b"\3"
 BE_LIBERAL = b"\x08\x08"
 """A flag and its mask. The windows' scale was in the handshake, so they can't be checked"""

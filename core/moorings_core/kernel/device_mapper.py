@@ -21,7 +21,8 @@ NODES = Path("/dev/mapper")
 LUKS_PREFIX = "moorings-luks-"
 """Begins the names of the open encrypted volumes"""
 CONTROL_NUMBER = os.makedev(10, 236)
-DEV_REMOVE, DEV_STATUS = 0xC138FD04, 0xC138FD07
+DEV_REMOVE = 0xC138FD04
+DEV_STATUS = 0xC138FD07
 DEFERRED_REMOVE = 1 << 17
 INITIAL_IPC_NAMESPACE = 0xEFFFFFFF
 """PROC_IPC_INIT_INO in linux/proc_ns.h"""

@@ -8,7 +8,8 @@ import socket
 import struct
 
 SIOCETHTOOL = 0x8946
-ETHTOOL_GTXCSUM, ETHTOOL_STXCSUM = 0x16, 0x17
+ETHTOOL_GTXCSUM = 0x16
+ETHTOOL_STXCSUM = 0x17
 
 
 def transmit_checksum(link: str) -> bool:

@@ -13,14 +13,27 @@ import struct
 from collections.abc import Iterator
 from typing import NamedTuple
 
-FIEMAP, GET_FLAGS, TREE_SEARCH_V2 = 0xC020660B, 0x80086601, 0xC0709411
-LAST, MERGED, SHARED = 0x1, 0x1000, 0x2000
-JOURNAL_DATA, NO_COW, DAX = 0x4000, 0x800000, 0x2000000
-KEEP_SIZE, PUNCH_HOLE = 1, 2
-EXTENT_DATA, REGULAR = 108, 1
-AT_ONCE, SEARCH_BYTES, MOST = 512, 1 << 16, (1 << 64) - 1
-_MAP, _MAPPED = struct.Struct("=QQIIII"), struct.Struct("=QQQ16xI12x")
-_SEARCH, _FOUND, _ITEM = struct.Struct("=7Q4I32xQ"), struct.Struct("=QQQII"), struct.Struct("<QQ4xBQQQQ")
+FIEMAP = 0xC020660B
+GET_FLAGS = 0x80086601
+TREE_SEARCH_V2 = 0xC0709411
+LAST = 0x1
+MERGED = 0x1000
+SHARED = 0x2000
+JOURNAL_DATA = 0x4000
+NO_COW = 0x800000
+DAX = 0x2000000
+KEEP_SIZE = 1
+PUNCH_HOLE = 2
+EXTENT_DATA = 108
+REGULAR = 1
+AT_ONCE = 512
+SEARCH_BYTES = 1 << 16
+MOST = (1 << 64) - 1
+_MAP = struct.Struct("=QQIIII")
+_MAPPED = struct.Struct("=QQQ16xI12x")
+_SEARCH = struct.Struct("=7Q4I32xQ")
+_FOUND = struct.Struct("=QQQII")
+_ITEM = struct.Struct("<QQ4xBQQQQ")
 _libc = ctypes.CDLL(None, use_errno=True)
 _libc.fallocate.argtypes = (ctypes.c_int, ctypes.c_int, ctypes.c_int64, ctypes.c_int64)
 

@@ -14,17 +14,26 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-FIFREEZE, FITHAW, FICLONE = 0xC0045877, 0xC0045878, 0x40049409
+FIFREEZE = 0xC0045877
+FITHAW = 0xC0045878
+FICLONE = 0x40049409
 FITRIM = 0xC0185879
 SHUTDOWN = 0x8004587D
 NO_LOG_FLUSH = 2
-XFS_GEOMETRY_V1, XFS_GROW_DATA = 0x80705864, 0x4010586E
-BTRFS_RESIZE, BTRFS_NAME_BYTES = 0x50009403, 4088
+XFS_GEOMETRY_V1 = 0x80705864
+XFS_GROW_DATA = 0x4010586E
+BTRFS_RESIZE = 0x50009403
+BTRFS_NAME_BYTES = 4088
 EXT4_RESIZE = 0x40086610
-XFS_FD_TO_HANDLE, XFS_OPEN_BY_HANDLE, XFS_HANDLE_BYTES = 0xC038586A, 0xC038586B, 64
-FSOPEN, FSOPEN_CLOEXEC = 430, 1
-HURRY, OURS = Path("/sys/kernel/rcu_expedited"), "2"
-"""A switch that any value but 0 turns on, and the value that we write: it shows who left it on"""
+XFS_FD_TO_HANDLE = 0xC038586A
+XFS_OPEN_BY_HANDLE = 0xC038586B
+XFS_HANDLE_BYTES = 64
+FSOPEN = 430
+FSOPEN_CLOEXEC = 1
+# A switch that any value but 0 turns on, and the value that we write: it shows who left it on
+HURRY = Path("/sys/kernel/rcu_expedited")
+OURS = "2"
+
 _HANDLE_REQUEST = struct.Struct("=I4xQI4xQI4xQQ")
 _libc = ctypes.CDLL(None, use_errno=True)
 

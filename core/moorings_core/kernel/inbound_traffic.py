@@ -13,8 +13,10 @@ from typing import NamedTuple
 
 from . import sock_diag
 
-_TIMES, _RECEIVED = struct.Struct("=44xI4xI"), struct.Struct("=128xQ")
-"""tcpi_last_data_sent and tcpi_last_data_recv, in milliseconds; tcpi_bytes_received"""
+# tcpi_last_data_sent and tcpi_last_data_recv, in milliseconds; tcpi_bytes_received
+_TIMES = struct.Struct("=44xI4xI")
+_RECEIVED = struct.Struct("=128xQ")
+
 _SEGMENTS_SENT = struct.Struct("=156xI")
 """tcpi_data_segs_out"""
 

@@ -20,13 +20,15 @@ from . import sysctl
 from .namespaces import enter
 from .open_file_limit import with_initial_limit
 
-MASQUERADE, SCHEDULER = 0, "rr"
+MASQUERADE = 0
+SCHEDULER = "rr"
 SETTINGS = {"net/ipv4/vs/conntrack": 1, "net/ipv4/vs/expire_nodest_conn": 1, "net/ipv4/vs/conn_reuse_mode": 1}
 """Flows are tracked, so that their source can be translated; those of a deleted real server end instead of waiting for it."""
 MISSING = "this kernel has no IP virtual servers: it needs CONFIG_IP_VS and CONFIG_IP_VS_RR (modules ip_vs, ip_vs_rr)"
 
 
-PLACE, LOAD_SECONDS = Path("/proc/net/ip_vs"), 20.0
+PLACE = Path("/proc/net/ip_vs")
+LOAD_SECONDS = 20.0
 
 
 class IpvsMissing(OSError):

@@ -10,9 +10,12 @@ from collections.abc import Collection, Iterator
 from .namespaces import call_in
 from .nftables.wire import attribute_map
 
-NETLINK_SOCK_DIAG, BY_FAMILY = 4, 20
-NLM_F_REQUEST, NLM_F_DUMP = 1, 0x300
-NLMSG_ERROR, NLMSG_DONE = 2, 3
+NETLINK_SOCK_DIAG = 4
+BY_FAMILY = 20
+NLM_F_REQUEST = 1
+NLM_F_DUMP = 0x300
+NLMSG_ERROR = 2
+NLMSG_DONE = 3
 SO_NETNS_COOKIE = 71
 ESTABLISHED = 1 << 1
 INET_DIAG_INFO = 2

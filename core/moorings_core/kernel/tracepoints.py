@@ -29,8 +29,11 @@ SET_FILTER = 0x40082406
 THIS_THREAD = -1
 """In place of a processor: the calling thread, wherever it runs"""
 RECORD_SAMPLE = 9
-HEAD, TAIL, RAW = 1024, 1032, 12
-"""Offsets: of data_head and data_tail in a ring's first page, and of a tracepoint's fields in a sample"""
+# Offsets: of data_head and data_tail in a ring's first page, and of a tracepoint's fields in a sample
+HEAD = 1024
+TAIL = 1032
+RAW = 12
+
 _HEADER = struct.Struct("=I2xH")
 _libc = ctypes.CDLL(None, use_errno=True)
 

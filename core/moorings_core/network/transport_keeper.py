@@ -45,8 +45,11 @@ from moorings_core.ports.objects import Object, annotations_of, labels_of
 from moorings_core.ports.simulation import REAL_NODES
 
 log = get_logger(__name__)
-PERIOD, RETRY, CALM = 10.0, 2.0, 1.0
-"""Seconds: what the kernel tells of is put back at once, the rest (settings of links) now and then; what failed is tried again soon."""
+# Seconds: what the kernel tells of is put back at once, the rest (settings of links) now and then; what failed is tried again soon.
+PERIOD = 10.0
+RETRY = 2.0
+CALM = 1.0
+
 PeerFilter = Callable[[Sequence[Peer]], Sequence[Peer]]
 PODS = "pods"
 """Stands for the component that wires pods, among the errors of transports"""

@@ -34,8 +34,10 @@ from typing import Protocol, runtime_checkable
 from .node import NodeContext
 from .objects import Object
 
-NAMESPACE, NAME = "kube-system", "kube-dns"
-"""The Service that pods ask"""
+# The Service that pods ask
+NAMESPACE = "kube-system"
+NAME = "kube-dns"
+
 PORT = 53
 PORTS = (("dns", "UDP"), ("dns-tcp", "TCP"))
 """Names and protocols of its ports. The ports of an EndpointSlice have the same names: that is how a proxy matches them"""

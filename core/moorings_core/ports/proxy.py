@@ -15,8 +15,10 @@ from typing import NamedTuple, Protocol, runtime_checkable
 from .errors import MooringsError
 from .objects import Key
 
-BACKEND, ERROR = "moorings.dev/proxy", "moorings.dev/proxy-error"
-"""Annotations of a Node: which backend serves Services there, and why another one could not."""
+# Annotations of a Node: which backend serves Services there, and why another one could not.
+BACKEND = "moorings.dev/proxy"
+ERROR = "moorings.dev/proxy-error"
+
 PROXY_NAME = "service.kubernetes.io/service-proxy-name"
 """Label of a Service that default proxies ignore. A backend serves it only if the value is PROBE_PROXY"""
 PROBE_PROXY = "moorings-swap-probe"

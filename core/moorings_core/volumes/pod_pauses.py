@@ -11,10 +11,14 @@ from moorings_core.ports.objects import Object, annotation_of, condition_of
 
 PAUSE = "storage.moorings.dev/pause"
 CONDITION = "storage.moorings.dev/Paused"
-PAUSED, RESUMED, INTERRUPTED = "Paused", "Resumed", "Interrupted"
-"""Reasons of the condition. Only RESUMED proves that the pod did not run between PAUSED and the request to resume"""
+# Reasons of the condition. Only RESUMED proves that the pod did not run between PAUSED and the request to resume
+PAUSED = "Paused"
+RESUMED = "Resumed"
+INTERRUPTED = "Interrupted"
+
 RESUME = "resume"
-LEASE_SECONDS, RENEW_SECONDS = 20.0, 5.0
+LEASE_SECONDS = 20.0
+RENEW_SECONDS = 5.0
 
 
 class PauseRequest(NamedTuple):

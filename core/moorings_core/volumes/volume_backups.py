@@ -15,17 +15,27 @@ from moorings_core.base.component_helpers.volume_marks import AWAITS_DATA, GROUP
 from moorings_core.base.values import cron
 from moorings_core.ports.objects import Key, Object, annotations_of
 
-PENDING, PREPARING, RUNNING, COMPLETED, FAILED = "Pending", "Preparing", "Running", "Completed", "Failed"
+PENDING = "Pending"
+PREPARING = "Preparing"
+RUNNING = "Running"
+COMPLETED = "Completed"
+FAILED = "Failed"
 PERIODS = ("last", "hourly", "daily", "weekly", "monthly", "yearly")
 """The fields of a retention policy, named as the --keep-* options of `restic forget`"""
-OK, INCOMPLETE, DAMAGED = "ok", "incomplete", "damaged"
-"""The states of a backup. INCOMPLETE: its set was never finished, or another backup of the set is missing or damaged"""
+# The states of a backup. INCOMPLETE: its set was never finished, or another backup of the set is missing or damaged
+OK = "ok"
+INCOMPLETE = "incomplete"
+DAMAGED = "damaged"
+
 PARTIAL_DATA = f"{GROUP}/partial-data"
 """Annotation of a waiting claim: the volume that a restore found empty and began to write, and which the next one may clear"""
 BINDING_PREFIXES = ("pv.kubernetes.io/", "volume.kubernetes.io/", "volume.beta.kubernetes.io/storage-provisioner", f"{GROUP}/")
 LEAP_YEAR = 2000
 PASSWORD = "password"
-ACCESS_KEY, SECRET_KEY, SESSION_TOKEN, AUTHORITY = "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "ca.crt"
+ACCESS_KEY = "AWS_ACCESS_KEY_ID"
+SECRET_KEY = "AWS_SECRET_ACCESS_KEY"
+SESSION_TOKEN = "AWS_SESSION_TOKEN"
+AUTHORITY = "ca.crt"
 AWS_ENDPOINT = "https://s3.amazonaws.com"
 PUBLIC_ENDPOINTS = (AWS_ENDPOINT, "https://storage.googleapis.com")
 """Endpoints that every user may name. Any other one could be a service that only nodes can reach"""

@@ -6,13 +6,20 @@ from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.component_helpers.volume_marks import FORGOTTEN, FORMER, ROLE, role_of
 from moorings_core.ports.objects import Object, annotation_of
 
-PENDING, PROVISIONING, COPYING, HOLDING, SWITCHING, RESUMING = "Pending", "Provisioning", "Copying", "Holding", "Switching", "Resuming"
-COMPLETED, FAILED = "Completed", "Failed"
+PENDING = "Pending"
+PROVISIONING = "Provisioning"
+COPYING = "Copying"
+HOLDING = "Holding"
+SWITCHING = "Switching"
+RESUMING = "Resuming"
+COMPLETED = "Completed"
+FAILED = "Failed"
 FORMER_OF = "storage.moorings.dev/former-volume-of"
 """Label of a volume that is kept after a move: the uid of its claim"""
 POLICY = "storage.moorings.dev/reclaim-policy"
 """Annotation of a volume with a role, which is retained meanwhile: its own reclaim policy"""
-MOVED_AT, KEEP_UNTIL = "storage.moorings.dev/moved-at", "storage.moorings.dev/keep-until"
+MOVED_AT = "storage.moorings.dev/moved-at"
+KEEP_UNTIL = "storage.moorings.dev/keep-until"
 INCOMPLETE = "storage.moorings.dev/incomplete"
 """Annotation of a former volume that a move back to it may have begun to overwrite: the uid of the first such move, or `true`"""
 READ_ON = "storage.moorings.dev/read-on-node"

@@ -23,7 +23,8 @@ from .connection import Ceph
 from .volumes import Id
 
 log = get_logger(__name__)
-EXCLUSIVE, SHARED = "exclusive", "shared"
+EXCLUSIVE = "exclusive"
+SHARED = "shared"
 
 
 class AttachedElsewhere(FailedPrecondition):

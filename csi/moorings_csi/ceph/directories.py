@@ -28,9 +28,13 @@ from .cephfs_mounts import Filesystem
 from .connection import Ceph
 from .volumes import Id, Listed, NewVolume, Record, new_id
 
-DATA, UNFINISHED, SIZE = "data", "unfinished", "size"
+DATA = "data"
+UNFINISHED = "unfinished"
+SIZE = "size"
 CLAIM = "user.moorings.claim"
-QUOTA, RECORD, SNAPSHOT_TIME = "ceph.quota.max_bytes", "user.moorings", "ceph.snap.btime"
+QUOTA = "ceph.quota.max_bytes"
+RECORD = "user.moorings"
+SNAPSHOT_TIME = "ceph.snap.btime"
 
 
 class Directories:

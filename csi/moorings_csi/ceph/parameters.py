@@ -21,8 +21,10 @@ POOL = "volumes"
 FILESYSTEM = "cephfs"
 DIRECTORY = "/volumes/moorings"
 SECRETS = {"ceph": "kube-system/ceph", "cephfs": "kube-system/cephfs"}
-USER, KEY = "userID", "userKey"
-"""The keys of these Secrets, as ceph-csi names them"""
+# The keys of these Secrets, as ceph-csi names them
+USER = "userID"
+KEY = "userKey"
+
 NAME = re.compile(r"\w[\w.-]{0,62}", re.ASCII)
 """Of pools, file systems and users. Ceph takes more, which its caps and command lines can't all express"""
 MONITOR = re.compile(r"(?P<host>[a-z0-9][a-z0-9.-]{0,252}|\[[0-9a-f:.]{2,45}\])(:(?P<port>[1-9][0-9]{0,4}))?", re.IGNORECASE | re.ASCII)

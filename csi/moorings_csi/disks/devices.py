@@ -15,7 +15,8 @@ from moorings_csi.errors import Unavailable
 T = TypeVar("T")
 WAIT_SECONDS = 45.0
 """Less than callers wait, so that they are told why"""
-FIRST_PAUSE, LONGEST_PAUSE = 0.01, 0.25
+FIRST_PAUSE = 0.01
+LONGEST_PAUSE = 0.25
 
 
 def wait_for(paths: Callable[[], Sequence[str]], volume: str) -> Path:

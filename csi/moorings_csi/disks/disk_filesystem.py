@@ -20,10 +20,14 @@ from moorings_csi.errors import FailedPrecondition
 from moorings_csi.failpoints import failpoint
 
 log = get_logger(__name__)
-HEAD, BLOCK = 1 << 20, 4096
+HEAD = 1 << 20
+BLOCK = 4096
 MARKS = 8
 MARK = b"moorings: mkfs has begun here and has not ended\n".ljust(BLOCK, b"\0")
-EXT4_MAGIC, EXT4_BLOCKS, EXT4_BLOCK_SIZE, EXT4_BLOCKS_HIGH = 1080, 1028, 1048, 1360
+EXT4_MAGIC = 1080
+EXT4_BLOCKS = 1028
+EXT4_BLOCK_SIZE = 1048
+EXT4_BLOCKS_HIGH = 1360
 XFS_IN_PROGRESS = 126
 BTRFS_MAGIC = 0x10040
 SLACK = 16 << 20

@@ -10,7 +10,8 @@ from moorings_core.kernel import block_devices
 from moorings_csi import direct_io
 from moorings_csi.errors import PoolFull, Unavailable
 
-COPY_STEP, ZERO_STEP = 1 << 20, 64 << 20
+COPY_STEP = 1 << 20
+ZERO_STEP = 64 << 20
 
 
 def fill(target: Path, source: Path | None, stopping: threading.Event, *, is_zeroed: bool) -> None:

@@ -18,8 +18,9 @@ from moorings_csi.records import Record, SnapshotRecord, VolumeRecord
 from . import copying, freezing, thin_pools
 from .volume_group import LogicalVolume, VolumeGroup
 
-CHANGES_SHARE, CHANGES_MINIMUM = 5, 64 << 20
-"""While a thick volume is copied, a fifth of it can be overwritten, and at least so many bytes"""
+# While a thick volume is copied, a fifth of it can be overwritten, and at least so many bytes
+CHANGES_SHARE = 5
+CHANGES_MINIMUM = 64 << 20
 
 
 def name_of(record: Record) -> str:

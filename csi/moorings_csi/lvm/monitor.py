@@ -17,7 +17,8 @@ from .volume_group import WAIT_SECONDS
 
 log = get_logger(__name__)
 COMPONENT = "lvm"
-INTERVAL_SECONDS, LONGEST_INTERVAL_SECONDS = 10.0, 60.0
+INTERVAL_SECONDS = 10.0
+LONGEST_INTERVAL_SECONDS = 60.0
 PAUSE_FACTOR = 10
 """Where LVM scans many devices, watching must not keep its lock from the volumes' calls"""
 FORGET_SECONDS = 300.0

@@ -20,9 +20,13 @@ from moorings_csi.parameters import CLASS, CSI_DRIVER, SMALLEST_POOL, class_para
 
 FS_TYPES = ("ext4", "xfs")
 """Not btrfs: before Linux 6.7 a clone can't be mounted beside its source"""
-VOLUME_GROUP, THIN_POOL = "volumeGroup", "thinPool"
+VOLUME_GROUP = "volumeGroup"
+THIN_POOL = "thinPool"
 CLASS_PARAMETERS = (VOLUME_GROUP, THIN_POOL, *encryption.CLASS_PARAMETERS)
-DEFAULT_GROUP, DEFAULT_THIN_POOL, DEFAULT_LAB_SIZE, DEFAULT_OVERCOMMIT = "moorings", "moorings_thin", "10Gi", "4"
+DEFAULT_GROUP = "moorings"
+DEFAULT_THIN_POOL = "moorings_thin"
+DEFAULT_LAB_SIZE = "10Gi"
+DEFAULT_OVERCOMMIT = "4"
 
 
 @shaped(TEXT)

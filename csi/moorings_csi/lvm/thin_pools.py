@@ -6,11 +6,14 @@ from collections.abc import Iterable
 
 from .volume_group import LogicalVolume
 
-WARN_PERCENT, REFUSE_PERCENT = 80, 90
+WARN_PERCENT = 80
+REFUSE_PERCENT = 90
 OWN_SHARE_PERCENT = 80
 """Of a group's free space, for the pool that the driver creates; the rest is left to extend it"""
 SNAPSHOT_TAG = "moorings.snapshot"
-TYPE, ZEROING, HEALTH = 0, 7, 8
+TYPE = 0
+ZEROING = 7
+HEALTH = 8
 FAILURES = {
     "F": "has failed",
     "D": "is out of data space",

@@ -18,7 +18,9 @@ from typing import Any, TypedDict
 
 from .tree_removal import remove_tree
 
-RECORD, DRAFT, DATA = "volume.json", "volume.json.tmp", "data"
+RECORD = "volume.json"
+DRAFT = "volume.json.tmp"
+DATA = "data"
 MARK = ".moorings"
 FORMAT = 1
 MAX_RECORD = 4096

@@ -18,7 +18,8 @@ from .view import Outcome, View
 SERVICE = Key(NAMESPACE, INGRESS_SERVICE)
 IS_DEFAULT = "ingressclass.kubernetes.io/is-default-class"
 CLASS_ANNOTATION = "kubernetes.io/ingress.class"
-DEFAULT_SECRET, DEFAULT_HOST = Key(NAMESPACE, "default-certificate"), "ingress.invalid"
+DEFAULT_SECRET = Key(NAMESPACE, "default-certificate")
+DEFAULT_HOST = "ingress.invalid"
 
 
 def class_name(ingress: Object) -> str:

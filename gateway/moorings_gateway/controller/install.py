@@ -18,7 +18,8 @@ from moorings_gateway.resources import GATEWAY_CLASSES, GROUP, INGRESS_CLASSES
 
 from .classes import IS_DEFAULT
 
-ESTABLISHED_SECONDS, POLL_SECONDS = 60, 0.05
+ESTABLISHED_SECONDS = 60
+POLL_SECONDS = 0.05
 BUNDLE = f"{GROUP}/bundle-version"
 
 

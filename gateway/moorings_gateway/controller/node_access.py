@@ -11,7 +11,9 @@ from moorings_gateway.resources import ROLES
 
 from .view import Outcome, View
 
-NAME, NODE_USER, ALL_NODES = "fragments", "system:node:", "system:nodes"
+NAME = "fragments"
+NODE_USER = "system:node:"
+ALL_NODES = "system:nodes"
 KEY = Key(NAMESPACE, NAME)
 
 

@@ -14,7 +14,8 @@ from cryptography.hazmat.primitives import serialization
 
 from moorings_core.kernel.anonymous_files import anonymous_file
 
-MAX_CHAIN_BYTES, MAX_BUNDLE_BYTES = 64 * 1024, 512 * 1024
+MAX_CHAIN_BYTES = 64 * 1024
+MAX_BUNDLE_BYTES = 512 * 1024
 PEM = serialization.Encoding.PEM
 
 

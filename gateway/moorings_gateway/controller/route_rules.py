@@ -28,7 +28,8 @@ FILTERS = {
 """The field of each type of filter, and its action"""
 FRAMING = ("content-length", "transfer-encoding")
 """A rule that changed these could smuggle one request inside another on a connection that other routes use, too"""
-ATTEMPTS, MAX_ATTEMPTS = 3, 10
+ATTEMPTS = 3
+MAX_ATTEMPTS = 10
 
 
 def rules_of(route: Object, hosts: list[tuple[str, str]], backends: RouteBackends, common: Actions) -> Iterator[Rule]:

@@ -10,8 +10,9 @@ from moorings_core.ports.objects import Key, Object, key_of
 from .ownership import SINGLE_KEY, owner_of
 from .view import Cache, Work
 
-SLICES, BINDING = "EndpointSlices#", "NodeBinding#"
-"""Values of `Work.reconciler`"""
+# Values of `Work.reconciler`
+SLICES = "EndpointSlices#"
+BINDING = "NodeBinding#"
 
 
 def restore(cache: Cache) -> list[Work]:

@@ -16,7 +16,8 @@ from moorings_gateway.resources import GROUP
 
 from .definitions import FACTS, REFERENCE
 
-MODULE, VERSION = "sigs.k8s.io/gateway-api", "v1.6.3"
+MODULE = "sigs.k8s.io/gateway-api"
+VERSION = "v1.6.3"
 WORTH_SHARING = 40
 """Characters of a schema's JSON; a reference takes about twelve"""
 

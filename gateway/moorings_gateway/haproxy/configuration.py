@@ -18,7 +18,8 @@ from .slots import Slots
 NOBODY = 65534
 KEEP_ALIVE_SECONDS = 60
 MIN_TUNNEL_SECONDS = 3600
-SOCKET, JAIL = "runtime.sock", "jail"
+SOCKET = "runtime.sock"
+JAIL = "jail"
 LOG_FIELDS = (
     '"time":"%[date,utime(%Y-%m-%dT%H:%M:%SZ)]","client":"%ci","route":"%[var(txn.entry),field(2,|)]","endpoint":"%si:%sp","bytes":%B'
 )

@@ -27,7 +27,9 @@ from .prefix_expressions import MAX_RULES, Candidate, candidates, values_by_key
 from .slot_kinds import kind_of
 from .slots import Slots
 
-HOSTS, PATHS, RULES = "hosts.map", "paths.map", "rules.map"
+HOSTS = "hosts.map"
+PATHS = "paths.map"
+RULES = "rules.map"
 NAMES = (HOSTS, PATHS, RULES, RANGES, ORIGINS)
 AUTH_MILLISECONDS = 60_000
 """How long an authentication service may take: nginx's default proxy_read_timeout"""

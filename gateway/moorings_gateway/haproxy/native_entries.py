@@ -22,7 +22,8 @@ from moorings_gateway.model import Actions, Rule
 
 from .encoding import digest, word
 
-RANGES, ORIGINS = "ranges.map", "origins.map"
+RANGES = "ranges.map"
+ORIGINS = "origins.map"
 LUA = "-"
 BOUNDS = frozenset({"timeout", "maxBody"})
 FORWARDING = BOUNDS | {"allow", "deny", "cors", "rewrite"}

@@ -11,7 +11,9 @@ from typing import NamedTuple
 
 from .native_entries import LUA, Entry, Rest
 
-SEGMENT, OPTIONAL_SLASH, ANY = "(/|$)(.*)", "/?(.*)", "(.*)"
+SEGMENT = "(/|$)(.*)"
+OPTIONAL_SLASH = "/?(.*)"
+ANY = "(.*)"
 TAILS = "|".join(map(re.escape, (SEGMENT, OPTIONAL_SLASH, ANY, ".*", "")))
 EXPRESSION = re.compile(rf"\(\?i\)\^\(\?:(/[A-Za-z0-9/_~-]*?)({TAILS})\)")
 MAX_RULES = 100

@@ -8,8 +8,11 @@ from collections.abc import Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
-PROMPT, PAYLOAD_PROMPT = b"\n> ", "+ \n"
-SECONDS, POLL_SECONDS, AT_ONCE = 10, 0.01, 64
+PROMPT = b"\n> "
+PAYLOAD_PROMPT = "+ \n"
+SECONDS = 10
+POLL_SECONDS = 0.01
+AT_ONCE = 64
 DONE = re.compile(
     r"\s*$|New server registered|Server deleted|New empty certificate|Transaction (created|updated)|.*(Success!|deleted)", re.DOTALL
 )

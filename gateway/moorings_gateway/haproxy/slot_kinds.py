@@ -23,8 +23,11 @@ class Kind(NamedTuple):
 
 USE_SERVER = "  use-server %[var(txn.server)] if { var(txn.server) -m found }\n"
 """HAProxy allows no use-server in defaults"""
-PLAIN, TCP, RULED = Kind("http", 128, "slot"), Kind("tcp", 16, "base"), Kind("ruled", 128, "ruled")
-"""A plain slot has no rules: even those that don't apply cost 4% of a request"""
+# A plain slot has no rules: even those that don't apply cost 4% of a request
+PLAIN = Kind("http", 128, "slot")
+TCP = Kind("tcp", 16, "base")
+RULED = Kind("ruled", 128, "ruled")
+
 ANNOTATED = Kind("annotated", 128, "annotated")
 """A ruled slot that also rewrites paths and adds the headers of CORS"""
 STICKY = Kind("sticky", 64, "ruled", USE_SERVER)

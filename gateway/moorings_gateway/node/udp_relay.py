@@ -23,8 +23,10 @@ from .endpoint_counts import Address
 from .endpoints import Endpoints, Servers
 from .sources import Sources
 
-IDLE_SECONDS, MAX_FLOWS, MAX_DATAGRAM = 30, 4096, 65535
-"""Flows of one port; beyond that the one that has been idle longest ends"""
+# Flows of one port; beyond that the one that has been idle longest ends
+IDLE_SECONDS = 30
+MAX_FLOWS = 4096
+MAX_DATAGRAM = 65535
 
 
 class _Flow(NamedTuple):

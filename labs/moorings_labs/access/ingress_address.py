@@ -16,7 +16,8 @@ from moorings_labs.egress import http_proxy
 from moorings_labs.layout import Layout
 from moorings_labs.rootless import mode as rootless
 
-SECONDS, POLL_SECONDS = 30.0, 0.05
+SECONDS = 30.0
+POLL_SECONDS = 0.05
 CA_FILE = "ingress-ca.crt"
 
 

@@ -28,7 +28,8 @@ from . import api_port
 from .kubeconfig_file import BadKubeconfig, is_foreign, merged, without
 
 Edit = Callable[[str], str]
-LOCK_SECONDS, POLL_SECONDS = 10.0, 0.02
+LOCK_SECONDS = 10.0
+POLL_SECONDS = 0.02
 
 
 class NotMerged(MooringsError):

@@ -28,7 +28,8 @@ from moorings_labs.rootless import outside
 FORWARDER = ".ports"
 """No node can have this name"""
 PROGRAM = Path(__file__).parents[1] / "networking" / "forwarder.py"
-OPEN_SECONDS, POLL_SECONDS = 20.0, 0.01
+OPEN_SECONDS = 20.0
+POLL_SECONDS = 0.01
 
 
 class PortTaken(MooringsError):

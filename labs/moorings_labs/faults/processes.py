@@ -18,7 +18,8 @@ from moorings_labs.node import node_processes
 from moorings_labs.node.node_processes import send
 
 T = TypeVar("T")
-WAIT_SECONDS, POLL_SECONDS = 20.0, 0.01
+WAIT_SECONDS = 20.0
+POLL_SECONDS = 0.01
 
 
 class FaultError(LabError):

@@ -25,11 +25,17 @@ from . import netns_exec
 ROOT = Path("/sys/fs/cgroup")
 SYSTEM = "system"
 CPU_PERIOD = 100_000
-SHARES, WEIGHT, FIRST_TIMES = 1024, 100, 20
-"""CPU shares (v1) and weight (v2) of a group, and the factor for a group with priority"""
-LEAVE_SECONDS, POLL_SECONDS = 5.0, 0.005
-FREEZERS, MEMORY_LIMITS = ("freezer.state", "cgroup.freeze"), ("memory.limit_in_bytes", "memory.max")
-"""Control files of v1 and of v2"""
+# CPU shares (v1) and weight (v2) of a group, and the factor for a group with priority
+SHARES = 1024
+WEIGHT = 100
+FIRST_TIMES = 20
+
+LEAVE_SECONDS = 5.0
+POLL_SECONDS = 0.005
+# Control files of v1 and of v2
+FREEZERS = ("freezer.state", "cgroup.freeze")
+MEMORY_LIMITS = ("memory.limit_in_bytes", "memory.max")
+
 MEMORY_STEP = 1 << 20
 PID_SHARE = 0.9
 """Of the machine's PIDs. A lab that took all would leave none for a shell or for `down`. Source: cgroup-v1/pids.rst"""

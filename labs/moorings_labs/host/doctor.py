@@ -37,7 +37,8 @@ from . import busybox, host_packages, kubectl_program, snapshotter
 Probe = Callable[[], str]
 """Returns "" where the thing is there, else what is wrong with it."""
 CAPABILITY = {"CAP_NET_ADMIN": 12, "CAP_SYS_ADMIN": 21, "CAP_SYS_RESOURCE": 24}
-INOTIFY_EACH, NODES = 4, 4
+INOTIFY_EACH = 4
+NODES = 4
 PROBE_SECONDS = 10.0
 VERDICTS = {Verdict.OK: "ok", Verdict.WARNING: "missing", Verdict.FAILED: "FAILED"}
 FAKETIME_PLACES = ("lib/*/faketime", "lib*/faketime", "local/lib/faketime")

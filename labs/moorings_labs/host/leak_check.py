@@ -31,7 +31,8 @@ LOCK = re.compile(r"\..*\.lock")
 DELETED_VOLUME = re.compile(r"/vol-[0-9a-f]{32}-[0-9a-f-]{36} \(deleted\)$")
 """The file of a pool's volume, which its driver deletes only after it has detached the loop device"""
 UNKNOWN_LAB = "?"
-IP4, IP6 = 2, 10
+IP4 = 2
+IP6 = 10
 
 
 @dataclass(frozen=True, order=True, slots=True)

@@ -15,7 +15,8 @@ from moorings_labs import layout
 from moorings_labs.rootless import mode as rootless
 
 MOUNT_SECONDS = 10.0
-OVERLAY, COPIES = "overlayfs", "native"
+OVERLAY = "overlayfs"
+COPIES = "native"
 
 
 def snapshotter() -> str:

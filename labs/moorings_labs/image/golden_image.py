@@ -25,7 +25,8 @@ from moorings_labs.rootless import mode as rootless
 from . import image_archive
 from .image_archive import PAUSE
 
-START_SECONDS, ABANDONED_SECONDS = 30.0, 3600.0
+START_SECONDS = 30.0
+ABANDONED_SECONDS = 3600.0
 STATE = "/run/containerd/c"
 """In the node's own /run/containerd: see nodes.PRIVATE"""
 CRI_SECTION = '[plugins."io.containerd.grpc.v1.cri"]\n'

@@ -14,7 +14,8 @@ from moorings_core.ports.errors import MooringsError
 from moorings_labs.rootless import outside
 
 NAME = re.compile(r"[A-Za-z0-9][\w.:/@-]{0,511}", re.ASCII)
-LOOK_SECONDS, SAVE_SECONDS = 10.0, 600.0
+LOOK_SECONDS = 10.0
+SAVE_SECONDS = 600.0
 
 
 class NoSuchImage(MooringsError):

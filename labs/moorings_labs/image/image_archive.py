@@ -22,7 +22,8 @@ from moorings_labs.host import busybox
 from . import image_architecture
 
 BUSYBOX = busybox.PATH
-PAUSE, DEMO = "moorings.dev/pause:1", "moorings.dev/busybox:1"
+PAUSE = "moorings.dev/pause:1"
+DEMO = "moorings.dev/busybox:1"
 PROGRAMS = Path(__file__).with_name("programs")
 PROBES = ("nc", "nslookup", "wget")
 """Applets that scripts replace, because some builds of busybox fail their usual uses on a healthy network"""

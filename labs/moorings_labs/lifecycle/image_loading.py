@@ -19,8 +19,10 @@ from moorings_labs.lab import Lab, LabError, LabTimeout, find_lab
 from moorings_labs.node import node_namespaces, node_processes
 from moorings_labs.node.node_files import NodePlan
 
-IMPORT_SECONDS, IMPORT_BYTES_PER_SECOND = 120.0, 5e6
-"""What importing an image may take at most on a busy machine with a slow disk"""
+# What importing an image may take at most on a busy machine with a slow disk
+IMPORT_SECONDS = 120.0
+IMPORT_BYTES_PER_SECOND = 5e6
+
 CONTAINERD_SECONDS = 30.0
 POLL_SECONDS = 0.02
 

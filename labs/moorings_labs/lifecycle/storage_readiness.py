@@ -21,7 +21,8 @@ from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import REAL_NODES
 
-POLL_SECONDS, POLL_SECONDS_PER_NODE = 0.05, 0.015
+POLL_SECONDS = 0.05
+POLL_SECONDS_PER_NODE = 0.015
 STORAGE_SECONDS = 30.0
 """How long drivers are waited for: a lab whose driver does not work is usable all the same"""
 

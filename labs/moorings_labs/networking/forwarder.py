@@ -20,12 +20,14 @@ Key = tuple[str, str, int]
 Address = tuple[str, int]
 Bind = Callable[[str, int, int], socket.socket]
 """Returns a socket of another network namespace, for an address, a port and a type"""
-CONNECT_SECONDS, IDLE_SECONDS = 2.0, 90.0
+CONNECT_SECONDS = 2.0
+IDLE_SECONDS = 90.0
 PROBE_PERIOD = 1.0
 PROBE_SECONDS = 2.0
 PROBES_TO_RESET = 2
-CHUNK, CLIENTS = 1 << 16, 1024
-"""Bytes that are read at once; senders of datagrams that are known at a time, for each port"""
+# Bytes that are read at once; senders of datagrams that are known at a time, for each port
+CHUNK = 1 << 16
+CLIENTS = 1024
 
 
 class Targets:

@@ -24,16 +24,19 @@ else:
     sys.path.append(os.path.dirname(__file__))
     from root_filesystem import MS_BIND, MS_RDONLY, MS_REC, MS_REMOUNT, RootFilesystem, mount
 
-RESTART_FIRST, RESTART_MOST = 0.1, 5.0
+RESTART_FIRST = 0.1
+RESTART_MOST = 5.0
 STABLE_SECONDS = 10.0
 MS_PRIVATE = 1 << 18
 MS_SHARED = 1 << 20
 CLONE_NEWCGROUP = 1 << 25
 STOP_SECONDS = 10.0
 COVER_SECONDS = 1.0
-FIRST_HELD, BACKLOG = 100, 64
-SO_RCVBUFFORCE, WAITING_BYTES = 33, 4 << 20
-"""Receive buffer for datagrams that arrive while their program restarts: Linux's default is full after some 270. Source: socket(7)"""
+FIRST_HELD = 100
+BACKLOG = 64
+# Receive buffer for datagrams that arrive while their program restarts: Linux's default is full after some 270. Source: socket(7)
+SO_RCVBUFFORCE = 33
+WAITING_BYTES = 4 << 20
 
 
 def prepare(config: dict[str, Any]) -> RootFilesystem | None:

@@ -21,7 +21,8 @@ from moorings_labs.rootless import outside
 
 from . import fuse_connections, served_files, written_files
 
-KILL_SECONDS, THAW_SECONDS = 10.0, 1.0
+KILL_SECONDS = 10.0
+THAW_SECONDS = 1.0
 
 
 def end_unknown(layout: Layout, node: str) -> list[int]:

@@ -42,7 +42,8 @@ from .trimmed_objects import cluster_ips, endpoint_addresses, service_of
 from .upstreams import ResolvConf
 
 log = get_logger(__name__)
-CHECK_EVERY, RETRY = 30.0, 1.0
+CHECK_EVERY = 30.0
+RETRY = 1.0
 PAGE = 500
 """Objects in one page of a list."""
 METRICS_PORT = 9153

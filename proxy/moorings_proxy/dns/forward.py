@@ -23,10 +23,13 @@ from .upstream_health import UpstreamHealth
 from .wire import Query, WireError
 
 log = get_logger(__name__)
-CACHE_ENTRIES, CACHE_BYTES = 4096, 4 << 20
+CACHE_ENTRIES = 4096
+CACHE_BYTES = 4 << 20
 MAX_IN_FLIGHT = 512
-TRY_SECONDS, TRIES = 1.5, 3
-"""A query ends after TRIES * TRY_SECONDS, before the 5 s of a client's resolver"""
+# A query ends after TRIES * TRY_SECONDS, before the 5 s of a client's resolver
+TRY_SECONDS = 1.5
+TRIES = 3
+
 MAX_TRIES = 8
 PASSED_ON = wire.RECURSION_DESIRED | wire.AUTHENTIC_DATA | wire.CHECKING_DISABLED
 FAILURES = (OSError, WireError, TimeoutError, asyncio.IncompleteReadError)

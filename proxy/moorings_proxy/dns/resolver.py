@@ -20,8 +20,10 @@ from .round_robin import RotatedAddresses, RotatedTargets, addresses, rotated
 from .service_records import LookupResult
 from .wire import Query, Record, WireError
 
-MAX_CACHED_ANSWERS, READY_BYTES = 8192, 4 << 20
-"""Answers from the zone that are kept in wire format: usually of about 200 bytes with their question"""
+# Answers from the zone that are kept in wire format: usually of about 200 bytes with their question
+MAX_CACHED_ANSWERS = 8192
+READY_BYTES = 4 << 20
+
 MAX_CACHED_NAME = 512
 """Bytes of a question whose answer is kept: longer ones bear options, as padding and cookies are"""
 

@@ -16,8 +16,11 @@ from typing import NamedTuple
 from . import wire
 from .wire import AAAA, CNAME, NOERROR, NS, NXDOMAIN, OPT, PTR, SOA, SRV, TRUNCATED, A, Query, Record, WireError
 
-ANSWER, AUTHORITY, ADDITIONAL = range(3)
-CACHE_SECONDS, NEGATIVE_SECONDS = 30, 5
+ANSWER = 0
+AUTHORITY = 1
+ADDITIONAL = 2
+CACHE_SECONDS = 30
+NEGATIVE_SECONDS = 5
 NAMES = {
     NS: (0, 1), CNAME: (0, 1), SOA: (0, 2), PTR: (0, 1), SRV: (6, 1),
     3: (0, 1), 4: (0, 1), 7: (0, 1), 8: (0, 1), 9: (0, 1), 14: (0, 2), 15: (2, 1),  # MD, MF, MB, MG, MR, MINFO, MX

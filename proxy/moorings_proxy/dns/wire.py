@@ -11,14 +11,38 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-A, NS, CNAME, SOA, PTR, TXT, AAAA, SRV, OPT, IXFR, AXFR, ANY = 1, 2, 5, 6, 12, 16, 28, 33, 41, 251, 252, 255
+A = 1
+NS = 2
+CNAME = 5
+SOA = 6
+PTR = 12
+TXT = 16
+AAAA = 28
+SRV = 33
+OPT = 41
+IXFR = 251
+AXFR = 252
+ANY = 255
 IN = 1
-NOERROR, FORMERR, SERVFAIL, NXDOMAIN, NOTIMP, REFUSED, BADVERS = 0, 1, 2, 3, 4, 5, 16
-QR, AUTHORITATIVE, TRUNCATED, RECURSION_DESIRED, RECURSION_AVAILABLE = 0x8000, 0x0400, 0x0200, 0x0100, 0x0080
-AUTHENTIC_DATA, CHECKING_DISABLED = 0x0020, 0x0010
+NOERROR = 0
+FORMERR = 1
+SERVFAIL = 2
+NXDOMAIN = 3
+NOTIMP = 4
+REFUSED = 5
+BADVERS = 16
+QR = 0x8000
+AUTHORITATIVE = 0x0400
+TRUNCATED = 0x0200
+RECURSION_DESIRED = 0x0100
+RECURSION_AVAILABLE = 0x0080
+AUTHENTIC_DATA = 0x0020
+CHECKING_DISABLED = 0x0010
 DNSSEC_OK = 0x8000
-PLAIN_SIZE, MAX_UDP_SIZE = 512, 1232
-"""Bytes of a UDP answer: without EDNS, and what passes every path without fragments."""
+# Bytes of a UDP answer: without EDNS, and what passes every path without fragments.
+PLAIN_SIZE = 512
+MAX_UDP_SIZE = 1232
+
 MAX_NAME_STEPS = 256
 """Labels and pointers in one name: enough for the longest name, 127 labels, with a pointer before each."""
 MAX_QUERY_ADDITIONALS = 2

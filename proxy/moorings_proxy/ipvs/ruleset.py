@@ -27,7 +27,8 @@ from moorings_proxy.nftables.service_elements import Rendered, VirtualServer
 from moorings_proxy.nftables.slot_changes import SlotRenderer, SomeSlots
 
 TABLE = "moorings_ipvs"
-PROTOCOL_SHIFT, NUMBERS = 22, (1 << 22) - 1
+PROTOCOL_SHIFT = 22
+NUMBERS = (1 << 22) - 1
 MARK_PROTOCOLS = ("TCP", "UDP", "SCTP")
 """A mark is IPVS_MARK, two bits for the protocol, and 22 bits that stand for one view of one port."""
 # An address that is only routed to this node is not one of its own: it has no NodePorts.

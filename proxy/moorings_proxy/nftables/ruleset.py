@@ -280,7 +280,8 @@ def record_affinity_chain(identity: str) -> str:
     return f"remember-{identity}"
 
 
-REJECT, DROP = goto("refuse"), wire.verdict(wire.NF_DROP)
+REJECT = goto("refuse")
+DROP = wire.verdict(wire.NF_DROP)
 
 
 def port_key(protocol: str, port: int) -> bytes:

@@ -29,7 +29,8 @@ from .dns import StandaloneDns
 from .metrics import Metrics
 
 log = get_logger(__name__)
-NODE_SECONDS, RETRY = 30.0, 0.5
+NODE_SECONDS = 30.0
+RETRY = 0.5
 NOWHERE = Path("/nonexistent")
 
 

@@ -31,8 +31,9 @@ from .node_client import node_client
 
 T = TypeVar("T")
 DNS_SERVICE = f"{dns.NAME}.{dns.NAMESPACE}.svc"
-N1, LATE = "n1", "172.30.0.9"
-"""The node, and one of its addresses that it does not have at first"""
+# The node, and one of its addresses that it does not have at first
+N1 = "n1"
+LATE = "172.30.0.9"
 
 
 class Cluster:

@@ -11,7 +11,8 @@ from moorings_testing.netlab import Net
 if TYPE_CHECKING:
     import dns.rrset
 
-OUTSIDE, OUTSIDE_IP = "www.example.org.", "192.0.2.7"
+OUTSIDE = "www.example.org."
+OUTSIDE_IP = "192.0.2.7"
 
 
 class Record(NamedTuple):

@@ -15,7 +15,8 @@ from .dns_world import DOMAIN, DnsWorld
 
 HTTP = {"name": "http", "port": 80, "protocol": "TCP"}
 QUERIES = {"name": "queries", "port": 53, "protocol": "UDP"}
-WEB, DB = "web.default.svc", "db.default.svc"
+WEB = "web.default.svc"
+DB = "db.default.svc"
 
 
 def endpoint(*addresses: str, hostname: str = "", **conditions: bool) -> Object:

@@ -16,7 +16,10 @@ from .backends import check
 from .contract import Contract, needs_root
 from .dns_cluster import Cluster
 
-PODS, PODS6, SERVICES4, SERVICES6 = "10.64.0.0/16", "fd64::/64", "10.96.0.0/16", "fd96::/112"
+PODS = "10.64.0.0/16"
+PODS6 = "fd64::/64"
+SERVICES4 = "10.96.0.0/16"
+SERVICES6 = "fd96::/112"
 DOMAIN = "cluster.local"
 
 

@@ -24,8 +24,14 @@ P = ParamSpec("P")
 T = TypeVar("T")
 Pods = list[tuple[str, str, str]]
 """Each as (name, IPv4, IPv6): two that serve, and a third that is only a client"""
-WEB, VIP, VIP6, LB, LB6 = Key("default", "web"), "10.96.0.20", "fd96::20", "172.30.9.9", "fd39::9"
-WORLD, NODE, NODE6 = netlab.WORLD, netlab.NODE, netlab.NODE6
+WEB = Key("default", "web")
+VIP = "10.96.0.20"
+VIP6 = "fd96::20"
+LB = "172.30.9.9"
+LB6 = "fd39::9"
+WORLD = netlab.WORLD
+NODE = netlab.NODE
+NODE6 = netlab.NODE6
 
 
 class ProxyWorld(Contract):

@@ -5,7 +5,8 @@ from __future__ import annotations
 import struct
 
 PROTOCOL = 132
-INIT, INIT_ACK = 1, 2
+INIT = 1
+INIT_ACK = 2
 
 
 def packet(source: int, destination: int, chunk: int) -> bytes:

@@ -12,7 +12,8 @@ from moorings_core.ports.store import PutRecord, Store
 
 from .backends import open_store
 
-WRITERS, VALUE = 64, b"v" * 2000
+WRITERS = 64
+VALUE = b"v" * 2000
 
 
 async def write(store: Store, number: int) -> None:

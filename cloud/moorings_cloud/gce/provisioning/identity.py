@@ -18,7 +18,8 @@ from .blueprint import Blueprint
 from .project import IAM, RESOURCE_MANAGER
 
 STACK = "identity"
-IN_PROJECT, ON_ITSELF = "project", "service account"
+IN_PROJECT = "project"
+ON_ITSELF = "service account"
 ACCOUNT_USER = "roles/iam.serviceAccountUser"
 """Attaching a disk to a machine that runs as a service account needs this role on that account: servers may be nodes"""
 MOST_ROLE_IDS = 50

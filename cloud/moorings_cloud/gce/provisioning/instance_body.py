@@ -30,8 +30,12 @@ METAL_IMAGE = "projects/debian-cloud/global/images/family/debian-13"
 DEFAULT_DISK_GIB = 30
 IMAGE_KEY = "moorings-image"
 """Metadata: the image as the pool named it. A disk shows only the image that a family stood for then"""
-NAME_LABEL, UID_LABEL, POOL_LABEL, ROLES_LABEL = "moorings_cluster_name", "moorings_cluster_uid", "moorings_pool", "moorings_roles"
-"""Boot disks have the first two. They must not have the label of data disks, or they would count as volumes"""
+# Boot disks have the first two. They must not have the label of data disks, or they would count as volumes
+NAME_LABEL = "moorings_cluster_name"
+UID_LABEL = "moorings_cluster_uid"
+POOL_LABEL = "moorings_pool"
+ROLES_LABEL = "moorings_roles"
+
 PUBLIC_KEY = re.compile(r"(ssh|ecdsa|sk)-[\w@.-]+ [A-Za-z0-9+/]+=*")
 SCSI_SERIES = frozenset({"e2", "n1", "n2", "n2d", "t2d", "c2", "c2d"})
 """Later generations have other interfaces for disks and the network"""

@@ -13,7 +13,8 @@ from moorings_cloud.gce.resources import Kind
 
 from .blueprint import Blueprint
 
-STACK, ADDRESS_STACK = "network", "server addresses"
+STACK = "network"
+ADDRESS_STACK = "server addresses"
 SSH_PORT = 22
 
 

@@ -17,7 +17,9 @@ from moorings_core.base.backoff import Backoff
 from moorings_core.base.polling import Attempts
 
 T = TypeVar("T")
-COMPUTE, IAM, RESOURCE_MANAGER = "compute", "iam", "cloudresourcemanager"
+COMPUTE = "compute"
+IAM = "iam"
+RESOURCE_MANAGER = "cloudresourcemanager"
 SCOPES = ("https://www.googleapis.com/auth/cloud-platform",)
 PROPAGATION_SECONDS = 300.0
 """How long a newly enabled API or a new service account may stay unknown. Google says "a few minutes" of both"""

@@ -25,8 +25,9 @@ from .device import Device
 from .other_sites import OtherSites
 from .peers import NAME, TunnelPeer, node_addresses, public_key, tunnel_peers
 
-OVERHEAD4, OVERHEAD6 = 60, 80
-"""IP and UDP headers, 16 bytes of WireGuard's and its tag of 16. Padding never exceeds the device's MTU"""
+# IP and UDP headers, 16 bytes of WireGuard's and its tag of 16. Padding never exceeds the device's MTU
+OVERHEAD4 = 60
+OVERHEAD6 = 80
 
 
 class Wireguard:

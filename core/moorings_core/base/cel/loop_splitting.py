@@ -15,7 +15,9 @@ from .errors import EXCEEDED, EvaluationError, TooManyIterations
 
 MAX_EVALUATIONS = 70
 """Evaluations for one value: some 350,000 iterations. Upstream ends after a million steps, of which an iteration has three to fifteen"""
-_OVER, _SO_FAR, _PART = "@over", "@sofar", "@part"
+_OVER = "@over"
+_SO_FAR = "@sofar"
+_PART = "@part"
 Values = Mapping[str, Any]
 Run = Callable[[Any, Values], Any]
 """Evaluates a compiled expression. Raises EvaluationError, TooManyIterations"""

@@ -17,7 +17,8 @@ from .library.declare import Overload, declared
 
 assert library
 OPTIONAL = "optional "
-_MAKE, _MAKE_OVERLOAD = "optional.ofNonZeroValue", "optional_ofNonZeroValue"
+_MAKE = "optional.ofNonZeroValue"
+_MAKE_OVERLOAD = "optional_ofNonZeroValue"
 _GIVERS = {overload.id: overload for overload in declared if overload.gives.startswith(OPTIONAL)}
 WORDS = frozenset(overload.name.rpartition(".")[2] for overload in _GIVERS.values())
 """An expression without these calls none of them"""

@@ -20,7 +20,10 @@ from .library.authorization import Ask, asking
 from .library.declare import AUTHORIZER, RESOURCE_CHECK, Overload
 from .runtime_cost import Budget, CostTracker, running
 
-DYN, BOOL, INT, STRING = "dyn", "bool", "int", "string"
+DYN = "dyn"
+BOOL = "bool"
+INT = "int"
+STRING = "string"
 
 
 class Extension(NamedTuple):

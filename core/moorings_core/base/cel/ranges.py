@@ -9,10 +9,15 @@ import math
 from typing import NamedTuple
 
 ENDLESS = 2**64 - 1
-SELECT, LIST, MAP, MESSAGE = 1, 10, 30, 40
-"""Costs of reading a variable or field, and of creating a list, a map, a message; literals are free"""
-TRAVERSAL, PATTERN = 0.1, 0.25
-"""Cost of traversing one character of a text, and the factor of each character of a regular expression"""
+# Costs of reading a variable or field, and of creating a list, a map, a message; literals are free
+SELECT = 1
+LIST = 10
+MAP = 30
+MESSAGE = 40
+
+# Cost of traversing one character of a text, and the factor of each character of a regular expression
+TRAVERSAL = 0.1
+PATTERN = 0.25
 
 
 class Range(NamedTuple):

@@ -19,8 +19,11 @@ from .errors import EXCEEDED
 from .library.declare import Overload
 from .ranges import fixed
 
-MAX_CALL_COST, MAX_RULES_COST, MAX_CONDITIONS_COST = 1_000_000, 10_000_000, 2_500_000
-"""Of one expression, of all rules for one object, of all match conditions for one object"""
+# Of one expression, of all rules for one object, of all match conditions for one object
+MAX_CALL_COST = 1_000_000
+MAX_RULES_COST = 10_000_000
+MAX_CONDITIONS_COST = 2_500_000
+
 _NODE = Ident(0, "")
 
 

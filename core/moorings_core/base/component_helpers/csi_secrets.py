@@ -12,7 +12,9 @@ from collections.abc import Iterator, Mapping
 from moorings_core.ports.objects import Key, Object
 
 PREFIX = "csi.storage.k8s.io/"
-PROVISIONER, SNAPSHOTTER, GROUP_SNAPSHOTTER = "provisioner", "snapshotter", "group-snapshotter"
+PROVISIONER = "provisioner"
+SNAPSHOTTER = "snapshotter"
+GROUP_SNAPSHOTTER = "group-snapshotter"
 SNAPSHOTTER_LIST = "snapshotter-list"
 """The secret of requests about one snapshot; not stored anywhere, but found by the class each time"""
 IN_NAMESPACES = (

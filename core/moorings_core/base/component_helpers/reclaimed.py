@@ -5,8 +5,11 @@ from __future__ import annotations
 from moorings_core.ports.node import RECLAIMED
 from moorings_core.ports.objects import Object
 
-MILLICPU, MEMORY, PODS = f"{RECLAIMED}millicpu", f"{RECLAIMED}memory", f"{RECLAIMED}pods"
-"""A reclaimed pod takes one of PODS in place of one of the node's `pods`"""
+# A reclaimed pod takes one of PODS in place of one of the node's `pods`
+MILLICPU = f"{RECLAIMED}millicpu"
+MEMORY = f"{RECLAIMED}memory"
+PODS = f"{RECLAIMED}pods"
+
 KEEP = f"{RECLAIMED}keep"
 """A pod's annotation; "true": nothing is reclaimed of its requests"""
 

@@ -9,8 +9,10 @@ from collections.abc import Iterator
 
 from moorings_core.ports.objects import Object
 
-SECCOMP, APP_ARMOR = "container.seccomp.security.alpha.kubernetes.io/", "container.apparmor.security.beta.kubernetes.io/"
-"""How the annotations begin; the container's name follows"""
+# How the annotations begin; the container's name follows
+SECCOMP = "container.seccomp.security.alpha.kubernetes.io/"
+APP_ARMOR = "container.apparmor.security.beta.kubernetes.io/"
+
 SECCOMP_POD = "seccomp.security.alpha.kubernetes.io/pod"
 LISTS = ("initContainers", "containers", "ephemeralContainers")
 

@@ -18,7 +18,10 @@ MOVED_FROM = "storage.moorings.dev/moved-from"
 """Annotation of a claim: the volume that it had before. It is written together with the new spec.volumeName"""
 ROLE = "storage.moorings.dev/move-role"
 """Annotation of a volume that names a claim which has, or is about to get, another one"""
-INCOMING, OUTGOING, FORMER, FORGOTTEN = "incoming", "outgoing", "former", "forgotten"
+INCOMING = "incoming"
+OUTGOING = "outgoing"
+FORMER = "former"
+FORGOTTEN = "forgotten"
 
 
 def filler_of(claim: Object) -> str:

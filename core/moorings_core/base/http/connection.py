@@ -33,8 +33,10 @@ TLS_RECORD = 20 * 1024
 """Bytes that a TLS record has at most, and some: with less in its buffer a paused connection might never go on (RFC 8446 section 5.2)"""
 LINGER_SECONDS = 5.0
 """How long a client that is still sending has to read a refusal: a connection closed at once may lose it (RFC 9112 section 9.6)"""
-HEAD_PIECE, BODY_PIECE = 4 * 1024, 64 * 1024
-"""Bytes that are parsed at once: pipelined requests take far more memory parsed than as bytes"""
+# Bytes that are parsed at once: pipelined requests take far more memory parsed than as bytes
+HEAD_PIECE = 4 * 1024
+BODY_PIECE = 64 * 1024
+
 CONTINUE = b"HTTP/1.1 100 Continue\r\n\r\n"
 TakesBody = Callable[[Request], bool | Awaitable[bool]]
 """Decides by the headers whether a request's body is received; if not, the handler answers without it"""

@@ -34,8 +34,10 @@ REASONS = {
     503: "Service Unavailable",
     504: "Gateway Timeout",
 }
-MAX_WARNINGS_LENGTH, MIN_WARNING_LENGTH = 4096, 256
-"""Characters of all warnings together, and the length to which each is truncated if there are more"""
+# Characters of all warnings together, and the length to which each is truncated if there are more
+MAX_WARNINGS_LENGTH = 4096
+MIN_WARNING_LENGTH = 256
+
 Peer = Mapping[str, tuple[str, ...]]
 """The client certificate's subject: attribute name to values; empty without one"""
 

@@ -12,12 +12,18 @@ from moorings_core.base.limits import MAX_WEBSOCKET_MESSAGE_BYTES
 from moorings_core.ports.errors import MooringsError
 
 GUID = b"258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
-CONTINUATION, TEXT, BINARY, CLOSE, PING, PONG = 0, 1, 2, 8, 9, 10
+CONTINUATION = 0
+TEXT = 1
+BINARY = 2
+CLOSE = 8
+PING = 9
+PONG = 10
 NORMAL = b"\x03\xe8"
 """The payload of a close frame: status 1000, normal closure."""
 
 
-PROTOCOL_ERROR, TOO_BIG = 1002, 1009
+PROTOCOL_ERROR = 1002
+TOO_BIG = 1009
 
 
 class WebSocketError(MooringsError):

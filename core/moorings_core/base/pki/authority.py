@@ -19,7 +19,8 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 from moorings_core.base import atomic_files
 from moorings_core.ports.errors import MooringsError
 
-CA_DAYS, LEAF_DAYS = 3650, 365
+CA_DAYS = 3650
+LEAF_DAYS = 365
 CLOCK_SKEW = datetime.timedelta(minutes=5)
 LEAF_BACKDATING = datetime.timedelta(days=1)
 """A new host's clock may be ahead by its time zone until it is synchronized; its first certificates have to outlast that correction"""

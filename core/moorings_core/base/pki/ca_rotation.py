@@ -30,7 +30,9 @@ from .authority import Authority, Certificate, key_pem
 from .encryption_keys import Keyring
 from .trust_bundle import PHASES, RETIRE, SERVE, TRUST, certificates_of
 
-FILE, NAMESPACE, SECRET = "ca-rotation.json", "kube-system", "moorings-ca-rotation"
+FILE = "ca-rotation.json"
+NAMESPACE = "kube-system"
+SECRET = "moorings-ca-rotation"
 NONCE_BYTES = 12
 
 

@@ -14,8 +14,10 @@ from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from .authority import CLOCK_SKEW, Authority
 
-MOST, LEAST = datetime.timedelta(days=365), datetime.timedelta(minutes=10)
-"""The longest validity of a certificate, whatever is requested. Source: kube-controller-manager --cluster-signing-duration, signer.go"""
+# The longest validity of a certificate, whatever is requested. Source: kube-controller-manager --cluster-signing-duration, signer.go
+MOST = datetime.timedelta(days=365)
+LEAST = datetime.timedelta(minutes=10)
+
 SHORT = datetime.timedelta(hours=8)
 """A certificate with a shorter validity than this is not shortened by its backdating"""
 USAGES = {

@@ -19,7 +19,8 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from moorings_core.base import atomic_files
 from moorings_core.ports.errors import MooringsError
 
-KEY_BYTES, ID_BYTES = 32, 4
+KEY_BYTES = 32
+ID_BYTES = 4
 ID_LETTERS = frozenset("0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-_.")
 
 

@@ -21,8 +21,11 @@ from .join_token import fingerprint
 
 SIGNER = "moorings.dev/node-join"
 USAGES = ("digital signature", "client auth", "server auth")
-USER, MAX_NAME, MAX_ADDRESSES = "system:node:", 52, 16
-"""A common name has at most 64 characters. Source: RFC 5280, ub-common-name"""
+# A common name has at most 64 characters. Source: RFC 5280, ub-common-name
+USER = "system:node:"
+MAX_NAME = 52
+MAX_ADDRESSES = 16
+
 Address = ipaddress.IPv4Address | ipaddress.IPv6Address
 
 

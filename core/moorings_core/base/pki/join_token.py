@@ -20,9 +20,13 @@ from cryptography.hazmat.primitives.asymmetric.types import CertificatePublicKey
 from moorings_core.ports.objects import Object
 
 GROUP = "system:bootstrappers:moorings:join"
-NAMESPACE, PREFIX, TYPE = "kube-system", "bootstrap-token-", "bootstrap.kubernetes.io/token"
-LABEL, NODE, USED_BY = "moorings.dev/join-token", "moorings.dev/node", "moorings.dev/used-by"
-"""The label of their Secrets; annotations: the only node that may use one, and "NODE DIGEST" of the request that has"""
+NAMESPACE = "kube-system"
+PREFIX = "bootstrap-token-"
+TYPE = "bootstrap.kubernetes.io/token"
+# The label of their Secrets; annotations: the only node that may use one, and "NODE DIGEST" of the request that has
+LABEL = "moorings.dev/join-token"
+NODE = "moorings.dev/node"
+USED_BY = "moorings.dev/used-by"
 
 
 class JoinToken(NamedTuple):

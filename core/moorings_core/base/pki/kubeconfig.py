@@ -13,7 +13,8 @@ from moorings_core.base.addresses import url_host
 if TYPE_CHECKING:
     from .authority import Certificate
 
-CERTIFICATE, AUTHORITY = "client-certificate-data", "certificate-authority-data"
+CERTIFICATE = "client-certificate-data"
+AUTHORITY = "certificate-authority-data"
 SERVER_NAME = "kubernetes.default.svc"
 """Every server has it in its certificate, and nobody else: it verifies a server under any name or address, also through NAT"""
 

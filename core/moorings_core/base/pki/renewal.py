@@ -22,7 +22,8 @@ from .authority import CLOCK_SKEW, LEAF_DAYS, Authority, Certificate, key_pem
 from .trust_bundle import certificates_of
 
 SIGNER = "moorings.dev/node-renewal"
-PRESENT, PROOF = "moorings.dev/present-certificate", "moorings.dev/present-key-signature"
+PRESENT = "moorings.dev/present-certificate"
+PROOF = "moorings.dev/present-key-signature"
 NODES = "system:nodes"
 KEPT = (x509.SubjectAlternativeName, x509.BasicConstraints, x509.KeyUsage, x509.ExtendedKeyUsage)
 SIGNATURE = ec.ECDSA(hashes.SHA256())

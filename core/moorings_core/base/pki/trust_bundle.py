@@ -10,10 +10,15 @@ from typing import NamedTuple
 
 from moorings_core.ports.objects import Object
 
-PHASES = TRUST, SIGN, SERVE, RETIRE = "trust", "sign", "serve", "retire"
+TRUST = "trust"
+SIGN = "sign"
+SERVE = "serve"
+RETIRE = "retire"
+PHASES = (TRUST, SIGN, SERVE, RETIRE)
 REACHED = "moorings.dev/ca-rotation"
 """The annotation of a Node: the serial number of the phase that it has reached"""
-BUNDLE_KEY, PHASE_KEY = "ca.crt", "ca-rotation"
+BUNDLE_KEY = "ca.crt"
+PHASE_KEY = "ca-rotation"
 _CERTIFICATE = re.compile(rb"-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----")
 
 

@@ -14,7 +14,8 @@ from datetime import UTC, datetime, timedelta
 from typing import NamedTuple
 
 BLOCK = re.compile(rb"-----BEGIN (?:X509 |TRUSTED )?CERTIFICATE-----([^-]+)-----END")
-SEQUENCE, UTC_TIME = 0x30, 0x17
+SEQUENCE = 0x30
+UTC_TIME = 0x17
 WARNING = timedelta(days=30)
 
 

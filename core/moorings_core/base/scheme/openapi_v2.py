@@ -27,8 +27,18 @@ _ANSWERED = PROTOBUF.replace("@", ".")
 """The response's media type: "@" is not allowed in one (RFC 6838), and clients parse the response's"""
 _REFERENCE = "#/definitions/"
 _GVK = "x-kubernetes-group-version-kind"
-_SWAGGER, _INFO, _DEFINITIONS = 1, 2, 9
-_REF, _FORMAT, _DESCRIPTION, _REQUIRED, _ADDITIONAL, _TYPE, _ITEMS, _PROPERTIES, _EXTENSION = 1, 2, 4, 19, 21, 22, 23, 25, 31
+_SWAGGER = 1
+_INFO = 2
+_DEFINITIONS = 9
+_REF = 1
+_FORMAT = 2
+_DESCRIPTION = 4
+_REQUIRED = 19
+_ADDITIONAL = 21
+_TYPE = 22
+_ITEMS = 23
+_PROPERTIES = 25
+_EXTENSION = 31
 
 
 class OpenApiV2:

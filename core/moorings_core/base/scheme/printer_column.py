@@ -10,7 +10,9 @@ from typing import Any
 from moorings_core.ports.objects import Object
 
 Cell = Callable[[Object, datetime.datetime], Any]
-NONE, UNKNOWN, UNSET = "<none>", "<unknown>", "<unset>"
+NONE = "<none>"
+UNKNOWN = "<unknown>"
+UNSET = "<unset>"
 
 
 @dataclass(frozen=True, slots=True)

@@ -25,8 +25,10 @@ from .facts import definition_of, facts
 from .schema import Schema, named
 
 MAGIC = b"k8s\0"
-META, RUNTIME = "k8s.io.apimachinery.pkg.apis.meta.v1", "k8s.io.apimachinery.pkg.runtime"
-INT_OR_STRING, QUANTITY = "k8s.io.apimachinery.pkg.util.intstr.IntOrString", "k8s.io.apimachinery.pkg.api.resource.Quantity"
+META = "k8s.io.apimachinery.pkg.apis.meta.v1"
+RUNTIME = "k8s.io.apimachinery.pkg.runtime"
+INT_OR_STRING = "k8s.io.apimachinery.pkg.util.intstr.IntOrString"
+QUANTITY = "k8s.io.apimachinery.pkg.api.resource.Quantity"
 SCHEMAS = "k8s.io.apiextensions_apiserver.pkg.apis.apiextensions.v1"
 _JSON_SCHEMA = "io.k8s.apiextensions-apiserver.pkg.apis.apiextensions.v1.JSONSchemaProps"
 _JSON_NAMES = {"ref": "$ref", "schema": "$schema"} | {

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import re
 
-SECONDS, MICROSECONDS = "2006-01-02T15:04:05Z07:00", "2006-01-02T15:04:05.000000Z07:00"
-"""Layouts of Time and of MicroTime: Go names the parts of a layout by the numbers of one certain moment"""
+# Layouts of Time and of MicroTime: Go names the parts of a layout by the numbers of one certain moment
+SECONDS = "2006-01-02T15:04:05Z07:00"
+MICROSECONDS = "2006-01-02T15:04:05.000000Z07:00"
+
 _GOOD = re.compile(r"\d{4}-(0[1-9]|1[0-2])-(0[1-9]|[12]\d|3[01])T([01]\d|2[0-3]):[0-5]\d:[0-5]\d(?P<fraction>[.,]\d+)?(Z|[+-]\d\d:[0-5]\d)")
 _PARTS: tuple[tuple[str, str, int, str], ...] = (
     ("2006", r"\d{4}", 0, ""),

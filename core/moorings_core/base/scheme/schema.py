@@ -258,7 +258,8 @@ def _go_path(path: str, name: str, node: Schema) -> str:
     return ".".join(filter(None, (path, node.embedded, name)))
 
 
-INT32, INT64 = (-(1 << 31), (1 << 31) - 1), (-(1 << 63), (1 << 63) - 1)
+INT32 = (-(1 << 31), (1 << 31) - 1)
+INT64 = (-(1 << 63), (1 << 63) - 1)
 _INDEX = re.compile(r"\[\d+\]")
 _GO_SCALARS: Mapping[str, str] = {"boolean": "bool", "number": "float64", "string": "string"}
 

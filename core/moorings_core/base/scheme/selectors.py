@@ -16,7 +16,8 @@ from . import label_selector_parser
 from .custom_resources import served_kinds
 
 Labels = Mapping[str, str]
-_PART, _ESCAPE = re.compile(r"(?:[^,\\]++|\\.?)++", re.DOTALL), re.compile(r"\\.?|=", re.DOTALL)
+_PART = re.compile(r"(?:[^,\\]++|\\.?)++", re.DOTALL)
+_ESCAPE = re.compile(r"\\.?|=", re.DOTALL)
 _TERM = re.compile(r"(.*?)(!=|==|=)(.*)", re.DOTALL)
 _NAME = re.compile(r"([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?")
 

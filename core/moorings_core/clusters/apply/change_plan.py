@@ -51,7 +51,8 @@ class NotChangeable(MooringsError):
     """A cluster file has changes that a running lab can't follow; the text lists them with what to do. Nothing was changed."""
 
 
-NEW_LAB, NEW_CLUSTER = "only in a new lab: `moorings down {lab}`, then `moorings up -f FILE`", "only in a new cluster"
+NEW_LAB = "only in a new lab: `moorings down {lab}`, then `moorings up -f FILE`"
+NEW_CLUSTER = "only in a new cluster"
 FIXED = (
     (r"metadata\.name|server\.port", "certificates and kubeconfigs have it"),
     (r"network\.(podCIDRs|nodePrefix|allocateNodeCIDRs)", "nodes and pods have their addresses from it"),

@@ -26,7 +26,8 @@ from moorings_core.client.kubeconfig import Credentials, Pem, load
 from moorings_core.client.signing_requests import certificate_for
 from moorings_core.ports.errors import ApiError, MooringsError, Unauthorized
 
-CONNECT_SECONDS, ANSWER_SECONDS = 10.0, 60.0
+CONNECT_SECONDS = 10.0
+ANSWER_SECONDS = 60.0
 PENDING_KEY = "join.key"
 """Kept until the credentials are complete: a token is for one key, and a join that was interrupted can be run again"""
 

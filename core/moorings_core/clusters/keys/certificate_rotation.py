@@ -25,8 +25,11 @@ from moorings_core.kubernetes.kubelet.node_events import reference
 from moorings_core.ports.errors import ApiError
 
 log = get_logger(__name__)
-CHECK_SECONDS, RETRY_FIRST, ANSWER_SECONDS = 3600.0, 2.0, 900.0
-"""The clock may be set, and files be replaced by hand: so the next look is an hour away at most. The last as client-go's"""
+# The clock may be set, and files be replaced by hand: so the next look is an hour away at most. The last as client-go's
+CHECK_SECONDS = 3600.0
+RETRY_FIRST = 2.0
+ANSWER_SECONDS = 900.0
+
 BY_HAND = (
     "join again with `moorings token create --node {node}` on a server, "
     "or run `moorings credentials {node} --address ... --server ... --out DIRECTORY` there, and copy the result to {directory}"

@@ -27,7 +27,10 @@ from moorings_core.ports.objects import Object
 from .serving_names import follow_names, wanted_names
 
 log = get_logger(__name__)
-SERVING, AGENT_CLIENT, ADMIN, AUTHORITY = "server.crt", "agent-client.crt", "admin.kubeconfig", "ca.crt"
+SERVING = "server.crt"
+AGENT_CLIENT = "agent-client.crt"
+ADMIN = "admin.kubeconfig"
+AUTHORITY = "ca.crt"
 CHECK_SECONDS = 3600.0
 """The clock may be set, and files be replaced by hand: so the next look is an hour away at most"""
 

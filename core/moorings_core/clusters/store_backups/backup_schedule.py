@@ -24,7 +24,8 @@ from moorings_core.ports.cluster import BackupsConfig
 from moorings_core.ports.objects import Object
 
 log = get_logger(__name__)
-RETRY_SECONDS, LONGEST_SECONDS = 300.0, 3600.0
+RETRY_SECONDS = 300.0
+LONGEST_SECONDS = 3600.0
 
 
 class BackupSchedule(Collector):

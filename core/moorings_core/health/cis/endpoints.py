@@ -21,7 +21,8 @@ from .check import Target, require_none
 
 REFUSED = (401, 403)
 OTHER_PATHS = ("/api", "/apis", "/metrics", "/openapi/v2", "/openapi/v3")
-SECONDS, AGENTS_AT_ONCE = 5.0, 50
+SECONDS = 5.0
+AGENTS_AT_ONCE = 50
 
 
 async def anonymous_access(target: Target) -> str:

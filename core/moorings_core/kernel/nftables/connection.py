@@ -17,9 +17,12 @@ from . import wire
 from .batch import Batch, SetSpec
 from .wire import BatchError, ElementError, Message, attribute_map, message, string, text
 
-NETLINK_NETFILTER, SOL_NETLINK = 12, 270
-NETLINK_CAP_ACK, NETLINK_EXT_ACK = 10, 11
-SEND_BUFFER, RECEIVE_BUFFER = 64 << 20, 8 << 20
+NETLINK_NETFILTER = 12
+SOL_NETLINK = 270
+NETLINK_CAP_ACK = 10
+NETLINK_EXT_ACK = 11
+SEND_BUFFER = 64 << 20
+RECEIVE_BUFFER = 8 << 20
 SET_COUNT = 20  # NFTA_SET_COUNT
 RULE_HANDLE = 3  # NFTA_RULE_HANDLE
 RULE_USERDATA = 7  # NFTA_RULE_USERDATA

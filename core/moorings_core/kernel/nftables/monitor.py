@@ -16,7 +16,9 @@ from moorings_core.kernel.socket_buffers import SO_RCVBUFFORCE, force_buffer
 from . import wire
 from .connection import NETLINK_NETFILTER, SOL_NETLINK
 
-NFNLGRP_NFTABLES, NETLINK_ADD_MEMBERSHIP, SO_ATTACH_FILTER = 7, 1, 26
+NFNLGRP_NFTABLES = 7
+NETLINK_ADD_MEMBERSHIP = 1
+SO_ATTACH_FILTER = 26
 BUFFER = 1 << 20
 
 

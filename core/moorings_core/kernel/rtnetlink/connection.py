@@ -18,7 +18,10 @@ from .messages import ABSENT, NTF_PROXY, Request
 from .objects import Address, Forwarding, Link, Neighbour, Route, Rule
 
 T = TypeVar("T")
-SOL_NETLINK, NETLINK_CAP_ACK, NETLINK_EXT_ACK, NETLINK_GET_STRICT_CHK = 270, 10, 11, 12
+SOL_NETLINK = 270
+NETLINK_CAP_ACK = 10
+NETLINK_EXT_ACK = 11
+NETLINK_GET_STRICT_CHK = 12
 BUFFER = 1 << 18
 NO_COUNTERS = wire.u32(29, 8)
 """IFLA_EXT_MASK with RTEXT_FILTER_SKIP_STATS: an unchanged link is then dumped as the same bytes."""

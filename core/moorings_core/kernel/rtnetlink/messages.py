@@ -17,7 +17,10 @@ from .objects import Forwarding, Neighbour, Route, Rule
 from .wire import Ip, attribute, family_of, mac_bytes, nested, text, u32
 
 IFF_UP = 1
-NUD_PERMANENT, NUD_NOARP, NTF_SELF, NTF_PROXY = 0x80, 0x40, 0x02, 0x08
+NUD_PERMANENT = 0x80
+NUD_NOARP = 0x40
+NTF_SELF = 0x02
+NTF_PROXY = 0x08
 RTNH_F_ONLINK = 4
 IFA_F_NODAD = 0x02
 ABSENT = frozenset({errno.ENOENT, errno.ENODEV, errno.ESRCH, errno.EADDRNOTAVAIL})

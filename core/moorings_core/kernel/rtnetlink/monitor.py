@@ -20,7 +20,12 @@ from . import objects, wire
 from .connection import SOL_NETLINK
 
 NETLINK_ADD_MEMBERSHIP = 1
-LINK, NEIGH, IPV4_ADDRESS, IPV4_ROUTE, IPV6_ADDRESS, IPV6_ROUTE = 1, 3, 5, 7, 9, 11
+LINK = 1
+NEIGH = 3
+IPV4_ADDRESS = 5
+IPV4_ROUTE = 7
+IPV6_ADDRESS = 9
+IPV6_ROUTE = 11
 BUFFER = 1 << 18
 TOLD = 0x40 | 0x80
 """Neighbour states NUD_NOARP and NUD_PERMANENT: static entries. Source: linux/neighbour.h"""

@@ -15,12 +15,22 @@ from ipaddress import IPv4Address, IPv4Interface, IPv4Network, IPv6Address, IPv6
 from . import wire
 from .wire import Ip, attributes, ip_of, mac_text, number, string
 
-IFF_UP, IFF_LOWER_UP = 1, 0x10000
-UNICAST, LOCAL, BLACKHOLE, UNREACHABLE = 1, 2, 6, 7
-SCOPE_UNIVERSE, SCOPE_LINK, SCOPE_HOST = 0, 253, 254
-MAIN, STATIC, BIRD = 254, 4, 12
-ARP_IGNORE, ROUTE_LOCALNET = 19, 26
-"""Settings of net/ipv4/conf/LINK by number. Source: linux/ip.h, IPV4_DEVCONF_*"""
+IFF_UP = 1
+IFF_LOWER_UP = 0x10000
+UNICAST = 1
+LOCAL = 2
+BLACKHOLE = 6
+UNREACHABLE = 7
+SCOPE_UNIVERSE = 0
+SCOPE_LINK = 253
+SCOPE_HOST = 254
+MAIN = 254
+STATIC = 4
+BIRD = 12
+# Settings of net/ipv4/conf/LINK by number. Source: linux/ip.h, IPV4_DEVCONF_*
+ARP_IGNORE = 19
+ROUTE_LOCALNET = 26
+
 REMEMBERED = 4096
 REMEMBERED_LINKS = 512
 """More than a node has pods. Each pod that is gone leaves messages of 1.5 KB, which never come again"""

@@ -12,8 +12,11 @@ from . import wire
 from .messages import Request
 from .wire import attribute, attributes, nested, string, text, u32
 
-NEWQDISC, DELQDISC, GETQDISC = 36, 37, 38
-ROOT, HANDLE = 0xFFFFFFFF, 0x10000
+NEWQDISC = 36
+DELQDISC = 37
+GETQDISC = 38
+ROOT = 0xFFFFFFFF
+HANDLE = 0x10000
 TCMSG = struct.Struct("=BxxxiIII")
 ETHERNET = 1
 

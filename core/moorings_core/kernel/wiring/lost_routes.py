@@ -13,7 +13,10 @@ from moorings_core.kernel.rtnetlink import wire
 
 from .plan import NextHop, Route
 
-RTA_DST, RTA_OIF, RTA_GATEWAY, RTA_MULTIPATH = 1, 4, 5, 9
+RTA_DST = 1
+RTA_OIF = 4
+RTA_GATEWAY = 5
+RTA_MULTIPATH = 9
 MAIN_TABLE = 254
 STATIC = 4
 UNICAST = 1

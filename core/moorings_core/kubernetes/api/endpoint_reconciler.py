@@ -19,8 +19,10 @@ from moorings_core.ports.objects import Object
 from .identity_lease import NAMESPACE, IdentityLease, address_of, status_of
 
 log = get_logger(__name__)
-SERVICE, SERVICE_NAMESPACE = "kubernetes", "default"
-PERIOD_ALONE, PERIOD_SHARED = 10.0, 0.75
+SERVICE = "kubernetes"
+SERVICE_NAMESPACE = "default"
+PERIOD_ALONE = 10.0
+PERIOD_SHARED = 0.75
 MISSED = 3
 """Renewals that a server may miss"""
 

@@ -27,7 +27,8 @@ log = get_logger(__name__)
 NAMESPACE = "kube-system"
 LABELS = {"apiserver.kubernetes.io/identity": "kube-apiserver", "kubernetes.io/hostname": ""}
 DURATION = 3600
-ADDRESS, STATUS = "moorings.dev/address", "moorings.dev/server-status"
+ADDRESS = "moorings.dev/address"
+STATUS = "moorings.dev/server-status"
 DEAD_AFTER = 40.0
 """Age in seconds at which a Lease counts as that of a dead server, for callers that read it once and do not watch it"""
 OF_FIRST_RELEASE = {"version": release.FIRST_VERSION, "period": 10.0, "formats": dict.fromkeys(release.FORMATS, 1), "caRotation": 0}

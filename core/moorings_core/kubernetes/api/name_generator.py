@@ -5,7 +5,8 @@ from __future__ import annotations
 import random
 
 LETTERS = "bcdfghjklmnpqrstvwxz2456789"
-MAX_PREFIX, RANDOM_LENGTH = 58, 5
+MAX_PREFIX = 58
+RANDOM_LENGTH = 5
 
 
 def generate_name(prefix: str) -> str:

@@ -73,8 +73,9 @@ log = get_logger(__name__)
 AUDIENCE = "https://kubernetes.default.svc.cluster.local"
 LAG_SECONDS = 0.5
 BOOTSTRAP_RETRY_SECONDS = 1.0
-HISTORY_STEP, HISTORY_STEPS = 60.0, 5
-"""Every minute store and cache forget changes older than five: paged lists and watches that resume have that long."""
+# Every minute store and cache forget changes older than five: paged lists and watches that resume have that long.
+HISTORY_STEP = 60.0
+HISTORY_STEPS = 5
 
 
 @dataclass(frozen=True, slots=True)

@@ -23,13 +23,15 @@ from . import conditions, timestamps
 from .controller_ref import own_key
 from .framework import Intent, Result, View, Watch, WorkKey
 
-CLIENT, KUBELET_CLIENT, KUBELET_SERVING = (
-    f"kubernetes.io/{name}" for name in ("kube-apiserver-client", "kube-apiserver-client-kubelet", "kubelet-serving")
-)
+CLIENT = "kubernetes.io/kube-apiserver-client"
+KUBELET_CLIENT = "kubernetes.io/kube-apiserver-client-kubelet"
+KUBELET_SERVING = "kubernetes.io/kubelet-serving"
 OPTIONAL = {"digital signature", "key encipherment"}
-NODES, NODE = "system:nodes", "system:node:"
-DECIDED, PENDING = timedelta(hours=1), timedelta(hours=24)
-"""How long requests are kept that were signed, denied or failed, and those that wait for a decision or a certificate"""
+NODES = "system:nodes"
+NODE = "system:node:"
+# How long requests are kept that were signed, denied or failed, and those that wait for a decision or a certificate
+DECIDED = timedelta(hours=1)
+PENDING = timedelta(hours=24)
 
 
 class CertificateSigner:

@@ -16,7 +16,8 @@ from . import pods
 from .controller_history import HASH
 
 NAME_FIELD = "metadata.name"
-GENERATION, GENERATION_LABEL = "deprecated.daemonset.template.generation", "pod-template-generation"
+GENERATION = "deprecated.daemonset.template.generation"
+GENERATION_LABEL = "pod-template-generation"
 DAEMON_TOLERATIONS = (
     ("node.kubernetes.io/not-ready", "NoExecute"),
     ("node.kubernetes.io/unreachable", "NoExecute"),

@@ -23,7 +23,8 @@ from .framework import Intent, PendingEvent, Result, View, Watch, WorkKey
 from .framework.ledgers import Ledgers
 
 MAX_ADDRESSES = 1000
-MANAGER, OURS = "endpoints.kubernetes.io/managed-by", "endpoint-controller"
+MANAGER = "endpoints.kubernetes.io/managed-by"
+OURS = "endpoint-controller"
 OVER_CAPACITY = "endpoints.kubernetes.io/over-capacity"
 Entry = tuple[tuple[model.Port, ...], bool, Object]
 

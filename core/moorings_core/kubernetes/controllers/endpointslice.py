@@ -21,7 +21,8 @@ from .framework import Intent, PendingEvent, Result, View, Watch, WorkKey
 from .framework.ledgers import Ledgers
 from .nodelifecycle import by_node
 
-SERVICE, MANAGER = "kubernetes.io/service-name", "endpointslice.kubernetes.io/managed-by"
+SERVICE = "kubernetes.io/service-name"
+MANAGER = "endpointslice.kubernetes.io/managed-by"
 MANAGED_BY = "endpointslice-controller.k8s.io"
 TRIGGERED = "endpoints.kubernetes.io/last-change-trigger-time"
 

@@ -22,7 +22,8 @@ from .endpointslice import MANAGER, SERVICE, TRIGGERED
 from .framework import Intent, PendingEvent, Result, View, Watch, WorkKey
 
 MANAGED_BY = "endpointslicemirroring-controller.k8s.io"
-SKIP, LEADER = "endpointslice.kubernetes.io/skip-mirror", "control-plane.alpha.kubernetes.io/leader"
+SKIP = "endpointslice.kubernetes.io/skip-mirror"
+LEADER = "control-plane.alpha.kubernetes.io/leader"
 APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 MAX_ADDRESSES = 1000
 """Addresses of one subset."""

@@ -22,7 +22,9 @@ from moorings_core.ports.errors import ApiError, Conflict, NotFound
 from moorings_core.ports.objects import Key, Object, key_of
 
 log = get_logger(__name__)
-TTL_SECONDS, PERIOD, BATCH = 3600.0, 1.0, 100
+TTL_SECONDS = 3600.0
+PERIOD = 1.0
+BATCH = 100
 
 
 class EventTtl:

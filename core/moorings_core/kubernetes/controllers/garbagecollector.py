@@ -18,7 +18,8 @@ from moorings_core.ports.objects import Object, Resource, finalizers_of
 from . import writes
 from .framework import Intent, LiveRead, PendingEvent, Result, View, Watch, WorkKey
 
-FOREGROUND, ORPHAN = "foregroundDeletion", "orphan"
+FOREGROUND = "foregroundDeletion"
+ORPHAN = "orphan"
 BURST = 500
 
 

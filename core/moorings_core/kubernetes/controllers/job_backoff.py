@@ -14,7 +14,8 @@ from moorings_core.ports.objects import Object
 from . import job_policies, timestamps
 from .intervals import Intervals
 
-BACKOFF_FIRST, BACKOFF_MOST = 10.0, 360.0
+BACKOFF_FIRST = 10.0
+BACKOFF_MOST = 360.0
 MAX_DOUBLINGS = 10
 
 

@@ -22,8 +22,10 @@ from .token_secrets import NAME, TYPE, UID
 
 SWEEP: WorkKey = ("", "sweep")
 TRACKING = "kube-apiserver-legacy-service-account-token-tracking"
-LAST_USED, INVALID_SINCE = (f"kubernetes.io/legacy-token-{word}" for word in ("last-used", "invalid-since"))
-UNUSED, EVERY = timedelta(days=365), timedelta(days=1)
+LAST_USED = "kubernetes.io/legacy-token-last-used"
+INVALID_SINCE = "kubernetes.io/legacy-token-invalid-since"
+UNUSED = timedelta(days=365)
+EVERY = timedelta(days=1)
 DAY = "%Y-%m-%d"
 
 

@@ -22,8 +22,10 @@ from . import timestamps
 from .certificate_decisions import grant, is_over, refuse
 from .framework import Intent, LiveRead, Result, View, Watch, WorkKey
 
-USER, NO_TOKEN = "system:bootstrap:", "-"
-BY_TOKEN, BY_ADDRESS = "join token", "node address"
+USER = "system:bootstrap:"
+NO_TOKEN = "-"
+BY_TOKEN = "join token"
+BY_ADDRESS = "node address"
 FETCH = timedelta(minutes=5)
 """How long a token lives on once it is taken: the node reads its certificate with it"""
 

@@ -26,7 +26,8 @@ from .framework import Intent, PendingEvent, Result, View, Watch, WorkKey
 from .node_heartbeats import Heartbeats
 
 LEASE_NAMESPACE = "kube-node-lease"
-NOT_READY, UNREACHABLE = "node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"
+NOT_READY = "node.kubernetes.io/not-ready"
+UNREACHABLE = "node.kubernetes.io/unreachable"
 PRESSURE_CONDITIONS = ("MemoryPressure", "DiskPressure", "PIDPressure")
 BY_CONDITION = {
     "MemoryPressure": "node.kubernetes.io/memory-pressure",
@@ -38,7 +39,9 @@ UNSCHEDULABLE = "node.kubernetes.io/unschedulable"
 OURS = {NOT_READY, UNREACHABLE, UNSCHEDULABLE, *BY_CONDITION.values()}
 ZONE = "topology.kubernetes.io/zone"
 USUAL_GRACE = Timing().node_grace
-LARGE_ZONE, PARTIAL_SHARE, PARTIAL_LEAST = 50, 0.55, 3
+LARGE_ZONE = 50
+PARTIAL_SHARE = 0.55
+PARTIAL_LEAST = 3
 EVICTIONS_A_GRACE = 5  # nodes tainted per node_grace seconds and zone: upstream's 0.1/s with its 50 s
 SLOWER = 10  # by so much in a large zone that is partly down
 

@@ -22,8 +22,10 @@ from .framework import Intent, LiveRead, Result, View, Watch, WorkKey
 from .nodelifecycle import by_node
 from .tainteviction import disrupt
 
-FINISHED, UNSCHEDULED = "finished", "unscheduled and terminating"
-"""Values of the index "garbage", and keys of work as ("", value); a node's key is ("", "node", name)"""
+# Values of the index "garbage", and keys of work as ("", value); a node's key is ("", "node", name)
+FINISHED = "finished"
+UNSCHEDULED = "unscheduled and terminating"
+
 THRESHOLD = 12_500
 OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
 BURST = 500

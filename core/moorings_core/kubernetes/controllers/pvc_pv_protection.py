@@ -16,7 +16,8 @@ from . import conditions, pods, timestamps, writes
 from .controller_ref import own_key
 from .framework import Intent, LiveRead, Result, View, Watch, WorkKey
 
-CLAIM, VOLUME = "kubernetes.io/pvc-protection", "kubernetes.io/pv-protection"
+CLAIM = "kubernetes.io/pvc-protection"
+VOLUME = "kubernetes.io/pv-protection"
 UNUSED = {
     True: {"type": "Unused", "status": "True", "reason": "NoPodsUsingPVC", "message": "No pods are currently referencing this PVC"},
     False: {"type": "Unused", "status": "False", "reason": "PodUsingPVC", "message": "A pod is currently referencing this PVC"},

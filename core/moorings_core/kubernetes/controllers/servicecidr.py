@@ -18,10 +18,15 @@ from . import conditions, timestamps, writes
 from .controller_ref import own_key
 from .framework import Intent, LiveRead, Result, View, Watch, WorkKey
 
-FINALIZER, READY = "networking.k8s.io/service-cidr-finalizer", "Ready"
-MANAGED_BY, FAMILY, MANAGER = "ipaddress.kubernetes.io/managed-by", "ipaddress.kubernetes.io/ip-family", "ipallocator.k8s.io"
-DEFAULT, GRACE = "kubernetes", 10.0
-"""Seconds from the deletion of a range until its finalizer is removed: all allocators must have noticed it."""
+FINALIZER = "networking.k8s.io/service-cidr-finalizer"
+READY = "Ready"
+MANAGED_BY = "ipaddress.kubernetes.io/managed-by"
+FAMILY = "ipaddress.kubernetes.io/ip-family"
+MANAGER = "ipallocator.k8s.io"
+# Seconds from the deletion of a range until its finalizer is removed: all allocators must have noticed it.
+DEFAULT = "kubernetes"
+GRACE = 10.0
+
 WAITING = "There are still IPAddresses referencing the ServiceCIDR, please remove them or create a new ServiceCIDR"
 
 

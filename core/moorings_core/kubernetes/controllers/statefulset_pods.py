@@ -9,7 +9,8 @@ from moorings_core.ports.objects import Object
 from . import pods
 from .controller_history import HASH
 
-NAME_LABEL, INDEX_LABEL = "statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index"
+NAME_LABEL = "statefulset.kubernetes.io/pod-name"
+INDEX_LABEL = "apps.kubernetes.io/pod-index"
 NUMBERED = re.compile(r"(.*)-(\d+)")
 
 

@@ -19,7 +19,8 @@ from moorings_core.ports.objects import Object, annotation_of
 from .framework import Intent, LiveRead, Result, View, Watch, WorkKey
 
 TYPE = "kubernetes.io/service-account-token"
-NAME, UID = "kubernetes.io/service-account.name", "kubernetes.io/service-account.uid"
+NAME = "kubernetes.io/service-account.name"
+UID = "kubernetes.io/service-account.uid"
 Sign = Callable[[Object], str]
 
 

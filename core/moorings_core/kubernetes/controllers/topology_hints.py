@@ -23,8 +23,10 @@ from .framework import summarize
 from .framework.ledgers import ChangeSummary
 
 ZONE = "topology.kubernetes.io/zone"
-MODE, OLDER_MODE = "service.kubernetes.io/topology-mode", "service.kubernetes.io/topology-aware-hints"
-SAME_ZONE, SAME_NODE = ("PreferClose", "PreferSameZone", "PreferSameNode"), "PreferSameNode"
+MODE = "service.kubernetes.io/topology-mode"
+OLDER_MODE = "service.kubernetes.io/topology-aware-hints"
+SAME_ZONE = ("PreferClose", "PreferSameZone", "PreferSameNode")
+SAME_NODE = "PreferSameNode"
 EXCLUDED = ("node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master")
 OVERLOAD = 0.2
 ENABLED = "Topology Aware Hints has been enabled"

@@ -15,7 +15,8 @@ from typing import Any, NamedTuple
 NAMESPACE = "k8s.io"
 """The namespace of containerd that holds everything made through CRI"""
 DEFAULT_FILE = "/etc/containerd/config.toml"
-OLD, NEW = ("plugins", "io.containerd.grpc.v1.cri"), ("plugins", "io.containerd.cri.v1.images")
+OLD = ("plugins", "io.containerd.grpc.v1.cri")
+NEW = ("plugins", "io.containerd.cri.v1.images")
 
 
 class Settings(NamedTuple):

@@ -23,7 +23,8 @@ from .containerd_settings import NAMESPACE
 
 log = get_logger(__name__)
 PROC = Path("/proc")
-KIND, SANDBOX = "io.kubernetes.cri.container-type", "sandbox"
+KIND = "io.kubernetes.cri.container-type"
+SANDBOX = "sandbox"
 PEER = struct.Struct("iII")
 Identity = tuple[str, list[bytes]]
 """The PID namespace and the user IDs of a process"""

@@ -63,10 +63,15 @@ from .messages import (
 )
 
 log = get_logger(__name__)
-RUNTIME, IMAGES, CONTENT = "runtime.v1.RuntimeService", "runtime.v1.ImageService", "containerd.services.content.v1.Content"
-CALL_SECONDS, SANDBOX_SECONDS = 30.0, 120.0
-COSTLY, CALLS_PER_CORE = ("RunPodSandbox", "CreateContainer", "StartContainer", "StopPodSandbox", "RemovePodSandbox"), 16
-"""These take CPU time, so further calls wait before their deadline begins: too many at once would all miss it, and again when retried"""
+RUNTIME = "runtime.v1.RuntimeService"
+IMAGES = "runtime.v1.ImageService"
+CONTENT = "containerd.services.content.v1.Content"
+CALL_SECONDS = 30.0
+SANDBOX_SECONDS = 120.0
+# These take CPU time, so further calls wait before their deadline begins: too many at once would all miss it, and again when retried
+COSTLY = ("RunPodSandbox", "CreateContainer", "StartContainer", "StopPodSandbox", "RemovePodSandbox")
+CALLS_PER_CORE = 16
+
 CONTAINERD_NAMESPACE = (("containerd-namespace", containerd_settings.NAMESPACE),)
 NANOSECONDS = 1e9
 STATES = {0: "created", 1: "running", 2: "exited", 3: "unknown"}

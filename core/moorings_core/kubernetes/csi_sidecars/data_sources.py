@@ -27,7 +27,8 @@ from .driver_assignment import is_reachable
 SELECTED_NODE = "volume.kubernetes.io/selected-node"
 TOPOLOGY = "storage.moorings.dev/source-topology"
 """JSON of the labels that a node must have to make the claim's volume from its source."""
-WAIT_FIRST, WAIT_MOST = 1.0, 30.0
+WAIT_FIRST = 1.0
+WAIT_MOST = 30.0
 
 
 class SourceNotReady(MooringsError):

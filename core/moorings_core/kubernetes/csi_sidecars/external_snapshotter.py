@@ -36,7 +36,8 @@ SNAPSHOT_SOURCE = "snapshot.storage.kubernetes.io/volumesnapshot-as-source-prote
 CONTENT_BOUND = "snapshot.storage.kubernetes.io/volumesnapshotcontent-bound-protection"
 CLAIM_SOURCE = "snapshot.storage.kubernetes.io/pvc-as-source-protection"
 DEFAULT_CLASS = "snapshot.storage.kubernetes.io/is-default-class"
-CREATES, LISTS = "CREATE_DELETE_SNAPSHOT", "LIST_SNAPSHOTS"
+CREATES = "CREATE_DELETE_SNAPSHOT"
+LISTS = "LIST_SNAPSHOTS"
 
 
 def content_name(snapshot: Object) -> str:

@@ -10,7 +10,8 @@ from typing import Any
 from moorings_core.base.component_helpers import csi_secrets
 from moorings_core.ports.objects import Key, Object
 
-API, SNAPSHOT_API = "groupsnapshot.storage.k8s.io/v1", "snapshot.storage.k8s.io/v1"
+API = "groupsnapshot.storage.k8s.io/v1"
+SNAPSHOT_API = "snapshot.storage.k8s.io/v1"
 GROUP_BOUND = "groupsnapshot.storage.kubernetes.io/volumegroupsnapshot-bound-protection"
 CONTENT_BOUND = "groupsnapshot.storage.kubernetes.io/volumegroupsnapshotcontent-bound-protection"
 IN_GROUP = "snapshot.storage.kubernetes.io/volumesnapshot-in-group-protection"
@@ -18,7 +19,8 @@ IN_GROUP = "snapshot.storage.kubernetes.io/volumesnapshot-in-group-protection"
 DEFAULT_CLASS = "groupsnapshot.storage.kubernetes.io/is-default-class"
 HANDLE = "groupsnapshot.storage.k8s.io/volumeGroupSnapshotHandle"
 """On the content of a member: it is taken and deleted with its group"""
-KIND, CONTENT_KIND = "VolumeGroupSnapshot", "VolumeGroupSnapshotContent"
+KIND = "VolumeGroupSnapshot"
+CONTENT_KIND = "VolumeGroupSnapshotContent"
 
 
 def content_name(group: Object) -> str:

@@ -16,7 +16,8 @@ from .driver_assignment import Assignment, HasDrivers
 log = get_logger(__name__)
 LOOK_SECONDS = 300.0
 PAGE = 500
-NAME, HELP = "moorings_csi_orphaned_volumes", "Volumes of a driver that no PersistentVolume names"
+NAME = "moorings_csi_orphaned_volumes"
+HELP = "Volumes of a driver that no PersistentVolume names"
 
 
 class OrphanedVolumes:

@@ -32,7 +32,9 @@ from .freshness import is_current
 from .retry_triggers import is_retry_triggered
 
 TOPOLOGY = SNAPSHOT_TOPOLOGY
-SYNC_SECONDS, READY_SECONDS, LOOK_AGAIN = 600.0, 1.0, 2.0
+SYNC_SECONDS = 600.0
+READY_SECONDS = 1.0
+LOOK_AGAIN = 2.0
 
 
 @dataclass(frozen=True, slots=True)

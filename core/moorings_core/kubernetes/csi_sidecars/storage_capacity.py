@@ -26,7 +26,9 @@ from .driver_assignment import DriverAssignment
 from .quantities import quantity
 
 log = get_logger(__name__)
-REFRESH_SECONDS, RETRY_SECONDS, SETTLE_SECONDS = 60.0, 1.0, 1.0
+REFRESH_SECONDS = 60.0
+RETRY_SECONDS = 1.0
+SETTLE_SECONDS = 1.0
 NAMESPACE = "kube-system"
 PREFIX = "csi.storage.k8s.io/"
 

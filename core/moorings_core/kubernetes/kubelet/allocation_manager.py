@@ -23,7 +23,9 @@ from .termination import Terminator
 log = get_logger(__name__)
 Others = Callable[[str], Iterable[Object]]
 """others(uid) -> the node's other pods that have not ended, each with what it was granted"""
-AT_ONCE, RETRY_SECONDS, PENDING_SECONDS = 0.0, 1.0, 180.0
+AT_ONCE = 0.0
+RETRY_SECONDS = 1.0
+PENDING_SECONDS = 180.0
 
 
 class AllocationManager:

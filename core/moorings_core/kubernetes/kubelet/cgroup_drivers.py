@@ -21,8 +21,10 @@ from moorings_core.ports.runtime import Resources
 
 log = get_logger(__name__)
 ROOT = Path("/sys/fs/cgroup")
-SYSTEMD, CONTROL = Path("/run/systemd/system"), Path("/run/systemd/system.control")
-"""The first is there where systemd is PID 1, see sd_booted(3); in the second it keeps what `set-property --runtime` has set."""
+# The first is there where systemd is PID 1, see sd_booted(3); in the second it keeps what `set-property --runtime` has set.
+SYSTEMD = Path("/run/systemd/system")
+CONTROL = Path("/run/systemd/system.control")
+
 SUFFIX = ".slice"
 SYSTEMCTL_SECONDS = 30.0
 

@@ -44,7 +44,9 @@ RESOURCES = "moorings.dev/resources"
 """The annotation of a container that says with which limits it was made."""
 MAX_USER_ID = 2**31 - 1
 CPU_PERIOD = 100_000
-SHARES_PER_CPU, SHARES_LEAST, SHARES_MOST = 1024, 2, 262_144
+SHARES_PER_CPU = 1024
+SHARES_LEAST = 2
+SHARES_MOST = 262_144
 
 
 def sandbox_spec(

@@ -25,7 +25,8 @@ from .endpoint_drain_plan import Port, idle_seconds, readiness, served_ports
 log = get_logger(__name__)
 QUIET_SECONDS = 0.25
 """Several times what a proxy needs from an EndpointSlice's change to the kernel"""
-POLL_SECONDS, RETRY_SECONDS = 0.05, 0.2
+POLL_SECONDS = 0.05
+RETRY_SECONDS = 0.2
 
 
 @dataclass(frozen=True, slots=True)

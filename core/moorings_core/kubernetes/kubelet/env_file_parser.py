@@ -9,7 +9,8 @@ import re
 
 NOTHING = r"[ \t]*(?:#[^\n]*)?"
 NAME = r"[ \t]*(?P<name>[^=\s#](?:[^=\n]*[^=\s])?)="
-QUOTED, EMPTY = rf"'(?P<value>[^']*)'{NOTHING}", r"[ \t][^\n]*"
+QUOTED = rf"'(?P<value>[^']*)'{NOTHING}"
+EMPTY = r"[ \t][^\n]*"
 ENTRY = re.compile(rf"(?:{NAME}(?:{QUOTED}|{EMPTY})|{NOTHING})(?:\n|\Z)")
 
 

@@ -23,8 +23,10 @@ MAX_REQUESTS = 10
 MAX_BODY = 10 * 1024
 REDIRECTS = frozenset({301, 302, 303, 307, 308})
 PORTS = {"http": 80, "https": 443}
-IN_PATH, IN_QUERY = "%/!$&'()*+,;=:@[]~", string.punctuation
-"""What may stand in a path or query as it is."""
+# What may stand in a path or query as it is.
+IN_PATH = "%/!$&'()*+,;=:@[]~"
+IN_QUERY = string.punctuation
+
 CONTROL = re.compile(r"[\x00-\x1f\x7f]")
 NOT_IN_VALUE = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
 NOT_AN_ESCAPE = re.compile(r"%(?![0-9A-Fa-f]{2})")

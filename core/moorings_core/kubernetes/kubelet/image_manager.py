@@ -32,8 +32,10 @@ Tell = Callable[[Literal["Normal", "Warning"], str, str], None]
 Shown = Callable[[], Awaitable[Sequence[Credentials]]]
 """What a registry may be shown, one after the other: asked for only where an image is pulled or private"""
 LOOK_SECONDS = 5.0
-REPORT_FIRST, REPORT_MOST = 10.0, 120.0
-"""Seconds between two reports, twice as many each time: an object may have only so many events"""
+# Seconds between two reports, twice as many each time: an object may have only so many events
+REPORT_FIRST = 10.0
+REPORT_MOST = 120.0
+
 STALL_SECONDS = 600.0
 """So long nothing may arrive: a runtime reports no progress while it unpacks"""
 

@@ -25,7 +25,9 @@ PREFIX = "/logs"
 CHUNK = 64 * 1024
 SNIFFED = 512
 RANGE = re.compile(r"bytes=(\d*)-(\d*)")
-PLAIN, BINARY, HTML = "text/plain; charset=utf-8", "application/octet-stream", "text/html; charset=utf-8"
+PLAIN = "text/plain; charset=utf-8"
+BINARY = "application/octet-stream"
+HTML = "text/html; charset=utf-8"
 
 
 async def answer(request: Request, root: Path = ROOT) -> Response:

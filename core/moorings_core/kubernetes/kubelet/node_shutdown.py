@@ -25,8 +25,9 @@ log = get_logger(__name__)
 PROBLEM = "node is shutting down"
 REFUSAL = ("NodeShutdown", "Pod was rejected as the node is shutting down.")
 VERDICT = ("Terminated", "Pod was terminated in response to imminent node shutdown.")
-POLL_SECONDS, REPORT_SECONDS = 0.1, 5.0
-"""The latter: how long the API server, which may be shutting down too, has for the last statuses"""
+# The latter: how long the API server, which may be shutting down too, has for the last statuses
+POLL_SECONDS = 0.1
+REPORT_SECONDS = 5.0
 
 
 def groups(config: KubeletConfig) -> list[ShutdownGroup]:

@@ -53,8 +53,10 @@ PRESSURES = {
     ),
 }
 """(reason, message) of each condition when it is false, and when it is true"""
-CHECK_SECONDS, CALM_SECONDS = 0.25, 2.0
-"""How often the node's conditions are looked at: often until it is Ready."""
+# How often the node's conditions are looked at: often until it is Ready.
+CHECK_SECONDS = 0.25
+CALM_SECONDS = 2.0
+
 REPORT_SECONDS = 300.0
 """How often a status is written that stays as it is: each write wakes all who follow nodes. Source: nodeStatusReportFrequency."""
 SILENCE_SECONDS = 30.0

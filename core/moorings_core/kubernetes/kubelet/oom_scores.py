@@ -8,9 +8,12 @@ from moorings_core.base.component_helpers.sidecars import sidecars
 from moorings_core.base.values.quantity import to_int
 from moorings_core.ports.objects import Object
 
-LAST, FIRST = -997, 1000
-"""Of guaranteed pods, which the kernel kills last, and of pods that ask for nothing"""
-NODE_CRITICAL, CRITICAL = "system-node-critical", 2_000_000_000
+# Of guaranteed pods, which the kernel kills last, and of pods that ask for nothing
+LAST = -997
+FIRST = 1000
+
+NODE_CRITICAL = "system-node-critical"
+CRITICAL = 2_000_000_000
 
 
 def oom_score(pod: Object, container: Object, capacity: int) -> int:

@@ -20,7 +20,8 @@ if TYPE_CHECKING:
     from .dra.plugin import DraPlugin
 
 log = get_logger(__name__)
-DRA_PLUGIN, CHECKPOINT = "DRAPlugin", "dra"
+DRA_PLUGIN = "DRAPlugin"
+CHECKPOINT = "dra"
 RETRY_SECONDS = 10.0
 
 

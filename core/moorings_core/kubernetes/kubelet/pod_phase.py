@@ -14,7 +14,8 @@ from moorings_core.ports.objects import Object
 from . import restart_all_containers
 
 FINAL = ("Succeeded", "Failed")
-UNKNOWN, KILLED = "ContainerStatusUnknown", 137
+UNKNOWN = "ContainerStatusUnknown"
+KILLED = 137
 
 
 def has_ended(pod: Object) -> bool:

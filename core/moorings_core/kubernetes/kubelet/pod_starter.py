@@ -34,7 +34,9 @@ from .volumes import env_file_reader
 from .volumes.referenced_objects import Snapshot
 from .volumes.volume_manager import VolumeManager, container_mounts, read_only_volumes
 
-RETRY_SECONDS, SANDBOX_RETRY_SECONDS, HOPELESS_SECONDS = 2.0, 1.0, 10.0
+RETRY_SECONDS = 2.0
+SANDBOX_RETRY_SECONDS = 1.0
+HOPELESS_SECONDS = 10.0
 REPEAT_SECONDS = 30.0
 """How often the same failure has an event, however often it is tried again"""
 

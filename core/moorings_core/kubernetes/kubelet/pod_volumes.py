@@ -19,7 +19,8 @@ from .volumes.referenced_objects import ReferencedObjects
 from .volumes.volume_manager import VolumeManager
 
 log = get_logger(__name__)
-RETRY_SECONDS, HELD_SECONDS = 0.5, 1.0
+RETRY_SECONDS = 0.5
+HELD_SECONDS = 1.0
 PREPARED_SECONDS = 1.0
 """How long what was fetched for a pod's sandbox is good for its containers, from when the sandbox is there: it takes seconds under load."""
 LIVE_VOLUMES = ("configMap", "secret", "downwardAPI", "projected")

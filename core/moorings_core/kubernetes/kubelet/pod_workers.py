@@ -69,7 +69,8 @@ from .unsupported_features import unsupported
 from .volumes.volume_manager import VolumeManager
 
 log = get_logger(__name__)
-RELIST_SECONDS, LEFTOVER_SECONDS = 1.0, 10.0
+RELIST_SECONDS = 1.0
+LEFTOVER_SECONDS = 10.0
 EVICTION_SECONDS = 1.0
 """What a pod gets to end that the node ends for what it takes, as upstream gives it."""
 AGAIN = 0.0

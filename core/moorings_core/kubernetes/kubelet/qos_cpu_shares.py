@@ -20,7 +20,9 @@ from .cgroup_drivers import CgroupDriver
 from .container_spec import SHARES_LEAST, cpu_request, shares
 
 log = get_logger(__name__)
-KUBEPODS, BURSTABLE, BEST_EFFORT = "kubepods", "burstable", "besteffort"
+KUBEPODS = "kubepods"
+BURSTABLE = "burstable"
+BEST_EFFORT = "besteffort"
 
 
 class QosCpuShares:

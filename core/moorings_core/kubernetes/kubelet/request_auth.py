@@ -17,7 +17,8 @@ from moorings_core.ports.errors import Forbidden, Unauthorized
 from moorings_core.ports.objects import Object
 
 SYSTEM_MASTERS = "system:masters"
-REMEMBER_SECONDS, REMEMBERED = 10.0, 1024
+REMEMBER_SECONDS = 10.0
+REMEMBERED = 1024
 VERBS = {"GET": "get", "HEAD": "get", "POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}
 SUBRESOURCES = {"stats": ("stats",), "metrics": ("metrics",), "logs": ("log",), "healthz": ("healthz", "proxy")}
 SUBRESOURCES |= dict.fromkeys(("pods", "runningpods"), ("pods", "proxy"))

@@ -26,7 +26,8 @@ from moorings_core.ports.runtime import Resources
 from .container_spec import RESOURCES, resources
 from .runtime_pod_status import ContainerRun, RuntimePodStatus
 
-PENDING, IN_PROGRESS = "PodResizePending", "PodResizeInProgress"
+PENDING = "PodResizePending"
+IN_PROGRESS = "PodResizeInProgress"
 CONDITIONS = (PENDING, IN_PROGRESS)
 RESIZABLE = ("cpu", "memory")
 FIELDS = ("containers", "initContainers")

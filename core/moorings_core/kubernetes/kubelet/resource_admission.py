@@ -12,7 +12,8 @@ from moorings_core.base.component_helpers.resource_lists import ZERO, ResourceLi
 from moorings_core.base.values.names import HUGE_PAGES
 from moorings_core.ports.objects import Object
 
-PODS, CPU = "pods", "cpu"
+PODS = "pods"
+CPU = "cpu"
 TAKEN = (PODS, CPU, "memory", "ephemeral-storage")
 """What a pod takes of any node"""
 

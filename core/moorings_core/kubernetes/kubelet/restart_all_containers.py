@@ -13,8 +13,10 @@ from moorings_core.ports.objects import Object
 
 from .runtime_pod_status import ContainerRun, RuntimePodStatus
 
-CONDITION, WAITING = "AllContainersRestarting", "RestartingAllContainers"
-"""The type of the pod's condition; the reason of a container that waits to be started again, and of one that was ended for it."""
+# The type of the pod's condition; the reason of a container that waits to be started again, and of one that was ended for it.
+CONDITION = "AllContainersRestarting"
+WAITING = "RestartingAllContainers"
+
 OVER = {"Succeeded": "PodCompleted", "Failed": "PodFailed"}
 WAITING_TEXT = "all containers of the pod are started again"
 

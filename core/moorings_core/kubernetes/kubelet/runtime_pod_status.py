@@ -7,11 +7,9 @@ from dataclasses import dataclass, field
 
 from moorings_core.ports.runtime import ContainerDetail, ContainerState, SandboxState
 
-NAME, NAMESPACE, CONTAINER = (
-    "io.kubernetes.pod.name",
-    "io.kubernetes.pod.namespace",
-    "io.kubernetes.container.name",
-)
+NAME = "io.kubernetes.pod.name"
+NAMESPACE = "io.kubernetes.pod.namespace"
+CONTAINER = "io.kubernetes.container.name"
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,8 +13,10 @@ from .containers import container_named
 from .pod_logs.read_logs import parse_line
 from .runtime_pod_status import ContainerRun, RuntimePodStatus
 
-MAX_FILE, MAX_LOG, MAX_LOG_LINES = 4096, 2048, 80
-"""Bytes and lines that count, as upstream has them."""
+# Bytes and lines that count, as upstream has them.
+MAX_FILE = 4096
+MAX_LOG = 2048
+MAX_LOG_LINES = 80
 
 
 async def read_termination_messages(

@@ -15,7 +15,8 @@ from moorings_core.ports.runtime import Features
 from .containers import containers_of
 
 APPARMOR = Path("/sys/module/apparmor/parameters/enabled")
-OS_LABEL, OS = "kubernetes.io/os", "linux"
+OS_LABEL = "kubernetes.io/os"
+OS = "linux"
 
 
 class NotSupported(MooringsError):

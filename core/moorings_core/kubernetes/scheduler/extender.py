@@ -22,7 +22,9 @@ from moorings_core.client.transport import Endpoint, Pool
 from moorings_core.ports.objects import Object
 
 T = TypeVar("T")
-DEFAULT_TIMEOUT, MAX_ANSWER_BYTES, MAX_REASON = 5.0, 32 << 20, 200
+DEFAULT_TIMEOUT = 5.0
+MAX_ANSWER_BYTES = 32 << 20
+MAX_REASON = 200
 MAX_PRIORITY = 10
 
 

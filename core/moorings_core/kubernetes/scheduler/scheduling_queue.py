@@ -18,10 +18,14 @@ from moorings_core.ports.objects import Key, Object
 
 from .framework import States
 
-INITIAL_BACKOFF, MAX_BACKOFF, FLUSH_AFTER = 1.0, 10.0, 300.0
-MAX_EARLY, EARLY_SECONDS = 16, 0.1
-"""Pods are popped before the end of their back-off only if the queue has so few, and so long after their last attempt: upstream's
-SchedulerPopFromBackoffQ has no such bounds, but its scheduler does not share an event loop with the API"""
+INITIAL_BACKOFF = 1.0
+MAX_BACKOFF = 10.0
+FLUSH_AFTER = 300.0
+# Pods are popped before the end of their back-off only if the queue has so few, and so long after their last attempt: upstream's
+# SchedulerPopFromBackoffQ has no such bounds, but its scheduler does not share an event loop with the API
+MAX_EARLY = 16
+EARLY_SECONDS = 0.1
+
 PARKED = ("held", "unschedulable", "backoff")
 
 

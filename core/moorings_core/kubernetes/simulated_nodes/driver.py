@@ -17,7 +17,8 @@ from moorings_core.ports.objects import Key, Object
 
 log = get_logger(__name__)
 BATCH = 500
-RETRY_FIRST, RETRY_MOST = 0.2, 30.0
+RETRY_FIRST = 0.2
+RETRY_MOST = 30.0
 SUPERSEDED = (Conflict, NotFound, AlreadyExists)
 """The object has changed since the step was planned: the watch brings that change, and with it the next plan"""
 

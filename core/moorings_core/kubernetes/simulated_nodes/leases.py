@@ -19,8 +19,12 @@ from .clock import micro_stamp
 
 log = get_logger(__name__)
 NAMESPACE = "kube-node-lease"
-TICK_SECONDS, BATCH, PAGE = 0.1, 500, 500
-CALM_RATE, USUAL_PERIOD, RENEWALS_A_DURATION = 100, 10.0, 4
+TICK_SECONDS = 0.1
+BATCH = 500
+PAGE = 500
+CALM_RATE = 100
+USUAL_PERIOD = 10.0
+RENEWALS_A_DURATION = 4
 
 
 def period_of(config: ClusterConfig) -> float:

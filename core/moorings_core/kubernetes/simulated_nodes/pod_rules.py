@@ -16,7 +16,8 @@ from .clock import chance, draw, stamp, unix_time
 from .driver import Step
 
 ENDED = ("Succeeded", "Failed")
-DEFAULT, OF_JOBS = PodRule(), PodRule(run_for=Span(1, 1))
+DEFAULT = PodRule()
+OF_JOBS = PodRule(run_for=Span(1, 1))
 TERMINATED = 143
 """The exit code of a process that SIGTERM ends"""
 SHORTEST_RUN = 1.0

@@ -19,7 +19,9 @@ from .clock import stamp
 from .node_objects import OWNER, Declared, as_declared, declared_nodes, new_node
 
 log = get_logger(__name__)
-BATCH, RETRY_FIRST, RETRY_MOST = 50, 0.1, 10.0
+BATCH = 50
+RETRY_FIRST = 0.1
+RETRY_MOST = 10.0
 
 
 class Registration:

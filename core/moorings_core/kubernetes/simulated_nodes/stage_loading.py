@@ -17,7 +17,8 @@ from .errors import StageError
 if TYPE_CHECKING:
     from .stages.stage import Stage
 
-MOST_BYTES, MOST_STAGES = 1 << 20, 200
+MOST_BYTES = 1 << 20
+MOST_STAGES = 200
 LIBRARIES = ("jq", "gotpl", "goduration")
 
 

@@ -12,7 +12,8 @@ from moorings_core.base import atomic_files
 from moorings_core.ports.cluster import StoreConfig
 from moorings_core.ports.store import StoreError
 
-FILE, FIRST = "store.json", "store"
+FILE = "store.json"
+FIRST = "store"
 
 
 class BadChoice(StoreError):

@@ -22,7 +22,8 @@ import orjson
 from moorings_core.base import atomic_files, release
 from moorings_core.ports.store import Page, Record, Store, StoreError, StoreEvent
 
-FORMAT, KEYS = f"moorings-backup/{release.FORMATS['backup']}", "pki"
+FORMAT = f"moorings-backup/{release.FORMATS['backup']}"
+KEYS = "pki"
 MARGIN = 1_000_000
 """Revisions that writes after the backup may have used"""
 CHUNK = 2000

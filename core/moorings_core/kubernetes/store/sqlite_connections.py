@@ -20,7 +20,8 @@ from pathlib import Path
 from moorings_core.base.atomic_files import sync_directory
 
 BUSY_SECONDS = 30.0
-INDEX_IN_FILE, INDEX_IN_MEMORY = "", "?vfs=unix-excl"
+INDEX_IN_FILE = ""
+INDEX_IN_MEMORY = "?vfs=unix-excl"
 NO_INDEX = (sqlite3.SQLITE_IOERR_SHMOPEN, sqlite3.SQLITE_IOERR_SHMSIZE, sqlite3.SQLITE_IOERR_SHMMAP)
 FULL = "database or disk is full"
 """SQLite's words for SQLITE_FULL"""

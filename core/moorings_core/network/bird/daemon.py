@@ -23,8 +23,10 @@ from .configuration import AsnConflict, configuration
 from .sessions import BgpPeer, Part, Session
 
 log = get_logger(__name__)
-PODS, BALANCERS = "pods", "balancers"
-"""Who has routes: the pod network, the load balancer"""
+# Who has routes: the pod network, the load balancer
+PODS = "pods"
+BALANCERS = "balancers"
+
 PATIENCE = 5.0
 
 

@@ -17,7 +17,8 @@ from moorings_core.ports.network import NetworkError
 from . import node_selectors
 from .parameters import BGP, NODE_ASN, PEER
 
-ASN, HOLD = 64512, 9
+ASN = 64512
+HOLD = 9
 BFD_INTERVAL = 100
 """Milliseconds between packets: a router is gone after three"""
 SHAPE = "{asn, nodeASNs: [{nodeSelector, asn}], hold, peers: [{address, asn, password, nodeSelector}]}"

@@ -89,8 +89,10 @@ if TYPE_CHECKING:
 log = get_logger(__name__)
 TLS_BUFFER = 16 * 1024
 """Bytes of a TLS connection's read buffer: asyncio's own is 256 KiB, and without HTTP/2 an agent has some twenty connections."""
-RELEASE_FIRST, RELEASE_SECONDS = 0.5, 10.0
-"""Until free memory is first given back, and, twice as long each time, most between two times"""
+# Until free memory is first given back, and, twice as long each time, most between two times
+RELEASE_FIRST = 0.5
+RELEASE_SECONDS = 10.0
+
 GC_THRESHOLD = 700
 """Python's own"""
 WAIT_SECONDS = 0.1

@@ -24,7 +24,8 @@ from moorings_core.ports.objects import Object
 from moorings_core.ports.sites import BEHIND_NAT, TUNNELS, nat_address
 
 log = get_logger(__name__)
-PERIOD, PERIOD_BEHIND_NAT = 600.0, 60.0
+PERIOD = 600.0
+PERIOD_BEHIND_NAT = 60.0
 RETRY = Backoff(1.0, 60.0)
 DIALS = 2
 """All of them have to fail"""

@@ -19,8 +19,10 @@ from moorings_core.ports.errors import ApiError
 from moorings_core.ports.sites import CONNECTED, PING_SECONDS, TUNNEL_PROTOCOL, TUNNELS
 
 log = get_logger(__name__)
-IDLE_TUNNELS, MAX_SPARE = 4, 24
-"""Spare ones are added while tunnels are in demand: opening one takes several round trips"""
+# Spare ones are added while tunnels are in demand: opening one takes several round trips
+IDLE_TUNNELS = 4
+MAX_SPARE = 24
+
 RETRY = Backoff(0.2, 4.0)
 CONNECT_SECONDS = 2.0
 BURST_SECONDS = 0.5

@@ -17,7 +17,8 @@ from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Key, Object, annotation_of, condition_status, key_of
 
 log = get_logger(__name__)
-COALESCE, LOOK_SECONDS = 0.05, 5.0
+COALESCE = 0.05
+LOOK_SECONDS = 5.0
 
 
 class Departure:

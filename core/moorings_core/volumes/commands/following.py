@@ -18,7 +18,8 @@ from moorings_core.volumes.controllers.moves.start import is_over
 from moorings_core.volumes.controllers.moves.state import NEW, own_name
 from moorings_core.volumes.volume_moves import COMPLETED, COPYING, FAILED, HOLDING, PROVISIONING, phase_of
 
-POLL_SECONDS, BAR_WIDTH = 0.2, 20
+POLL_SECONDS = 0.2
+BAR_WIDTH = 20
 COLUMNS = ("namespace", "claim", "phase", "progress", "left", "message")
 
 

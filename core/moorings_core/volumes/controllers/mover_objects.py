@@ -17,8 +17,10 @@ from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
 from moorings_core.ports.objects import Object
 
-BY_CLAIM, BY_MOVE = "claim on node", "move"
-"""Indexes of pods"""
+# Indexes of pods
+BY_CLAIM = "claim on node"
+BY_MOVE = "move"
+
 RESOURCES = {"cpu": "10m", "memory": "32Mi"}
 """What a mover pod asks for, since quotas may demand that"""
 

@@ -20,7 +20,8 @@ from moorings_core.kernel.extents import Extent
 from .ranges import Range, merged, within, without
 
 log = get_logger(__name__)
-IN_PLACE, COPY_ON_WRITE = ("ext4", "xfs"), ("btrfs",)
+IN_PLACE = ("ext4", "xfs")
+COPY_ON_WRITE = ("btrfs",)
 UNTRACEABLE = ("data=journal", "dax", "rtdev", "nodatacow")
 """Mount options with which data is written elsewhere than its extent says, or in place on btrfs"""
 UNTRACEABLE_FILE = extents.JOURNAL_DATA | extents.DAX | extents.NO_COW

@@ -16,8 +16,9 @@ from .port import PIECE
 from .ranges import Range
 from .tree import Tree
 
-READERS, SHARE = 4, 64
-"""Threads that read at once, and the pieces of one file that each takes in a row"""
+# Threads that read at once, and the pieces of one file that each takes in a row
+READERS = 4
+SHARE = 64
 
 
 class Written(NamedTuple):

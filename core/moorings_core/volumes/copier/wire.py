@@ -11,8 +11,9 @@ from typing import Any, NamedTuple
 from moorings_core.base.limits import MAX_MOVER_MESSAGE_BYTES
 
 LENGTHS = struct.Struct("!II")
-HANDSHAKE_SECONDS, SILENT_SECONDS = 10.0, 20
-"""For a TLS handshake, and until a node that acknowledges nothing counts as gone"""
+# For a TLS handshake, and until a node that acknowledges nothing counts as gone
+HANDSHAKE_SECONDS = 10.0
+SILENT_SECONDS = 20
 
 
 class Certificates(NamedTuple):

@@ -12,7 +12,8 @@ from moorings_core.base.polling import Attempts
 from moorings_core.kubernetes.kubelet.cgroup_drivers import ROOT, is_unified
 
 GUARD = Path(__file__).with_name("thaw_guard.py")
-FREEZE_SECONDS, POLL_SECONDS = 10.0, 0.005
+FREEZE_SECONDS = 10.0
+POLL_SECONDS = 0.005
 
 
 class Freezer:

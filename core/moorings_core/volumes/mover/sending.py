@@ -26,10 +26,14 @@ from .watched_move import WatchedMove
 
 SHORT_SECONDS = 0.3
 """After a round as short, little is left"""
-STALLED_ROUNDS, SHRINKS = 3, 0.9
-"""A writer may be too fast for that: the rounds end when so many in a row are hardly shorter than the shortest"""
-IDLE_SECONDS, IDLE_FACTOR = 1.0, 4
-"""While the move waits for its turn, a round follows after so many seconds, and so many times as long as the last one took"""
+# A writer may be too fast for that: the rounds end when so many in a row are hardly shorter than the shortest
+STALLED_ROUNDS = 3
+SHRINKS = 0.9
+
+# While the move waits for its turn, a round follows after so many seconds, and so many times as long as the last one took
+IDLE_SECONDS = 1.0
+IDLE_FACTOR = 4
+
 POLL_SECONDS = 0.1
 AWAY = (ServiceUnavailable, ServerTimeout, TooManyRequests)
 Round = Callable[..., Awaitable[float]]

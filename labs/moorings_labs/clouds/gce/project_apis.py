@@ -17,7 +17,9 @@ from .errors import GceError
 from .identity import PREDEFINED, matches
 from .operations import number
 
-IAM, RESOURCE_MANAGER, SERVICE_USAGE = "iam.googleapis.com", "cloudresourcemanager.googleapis.com", "serviceusage.googleapis.com"
+IAM = "iam.googleapis.com"
+RESOURCE_MANAGER = "cloudresourcemanager.googleapis.com"
+SERVICE_USAGE = "serviceusage.googleapis.com"
 ACCOUNT_ID = re.compile(r"[a-z][-a-z0-9]{4,28}[a-z0-9]")
 ROLE_ID = re.compile(r"[a-zA-Z0-9_.]{3,64}")
 MOST_DESCRIPTION = 256
@@ -197,7 +199,9 @@ class Route(NamedTuple):
 
 
 PROJECT = r"projects/(?P<project>[^/:]+)"
-ACCOUNT, ROLE, SERVICE = (rf"{PROJECT}/{collection}/(?P<name>[^/:]+)" for collection in ("serviceAccounts", "roles", "services"))
+ACCOUNT = rf"{PROJECT}/serviceAccounts/(?P<name>[^/:]+)"
+ROLE = rf"{PROJECT}/roles/(?P<name>[^/:]+)"
+SERVICE = rf"{PROJECT}/services/(?P<name>[^/:]+)"
 ROUTES = (
     Route(IAM, "projects.serviceAccounts.create", "POST", f"{PROJECT}/serviceAccounts", "iam.serviceAccounts.create", _create_account),
     Route(IAM, "projects.serviceAccounts.list", "GET", f"{PROJECT}/serviceAccounts", "iam.serviceAccounts.list", _list_accounts),

@@ -19,8 +19,10 @@ from moorings_core.kernel.rtnetlink import Link
 from moorings_core.kernel.rtnetlink.monitor import POD_LINKS
 from moorings_core.kernel.rtnetlink.qdiscs import TCMSG
 
-INET, NETDEV = 1, 5
-NETWORK, PROXY = "moorings_net", "moorings_ebpf"
+INET = 1
+NETDEV = 5
+NETWORK = "moorings_net"
+PROXY = "moorings_ebpf"
 ISOLATED = ("in", "out", "cluster_in", "cluster_out")
 SELECTING_SETS = {"moorings_policy": ISOLATED, "moorings_policy_guard": ISOLATED, NETWORK: ("egress",)}
 """By table, the sets of pod addresses for which it has further rules"""

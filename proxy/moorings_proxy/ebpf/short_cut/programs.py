@@ -19,9 +19,11 @@ from .inspection import Clearance, Pod, pod_id
 NUMBER = struct.Struct("=I")
 POD = struct.Struct("=III6s6s")
 PREFIX = struct.Struct("=I16s")
-CHANGES, INSPECTED = NUMBER.pack(0), NUMBER.pack(1)
+CHANGES = NUMBER.pack(0)
+INSPECTED = NUMBER.pack(1)
 NEVER = b"\xff" * 8
-YES, NO = b"\1", b"\0"
+YES = b"\1"
+NO = b"\0"
 SWEEP_SECONDS = 30
 
 

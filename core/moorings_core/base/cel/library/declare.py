@@ -17,11 +17,17 @@ from google.protobuf.message import Message
 
 F = TypeVar("F", bound=Callable[..., Any])
 
-QUANTITY, SEMVER, URL, IP, CIDR = "kubernetes.Quantity", "kubernetes.Semver", "kubernetes.URL", "net.IP", "net.CIDR"
+QUANTITY = "kubernetes.Quantity"
+SEMVER = "kubernetes.Semver"
+URL = "kubernetes.URL"
+IP = "net.IP"
+CIDR = "net.CIDR"
 FORMAT = "kubernetes.NamedFormat"
-AUTHORIZER, PATH_CHECK, GROUP_CHECK, RESOURCE_CHECK, DECISION = (
-    f"kubernetes.authorization.{name}" for name in ("Authorizer", "PathCheck", "GroupCheck", "ResourceCheck", "Decision")
-)
+AUTHORIZER = "kubernetes.authorization.Authorizer"
+PATH_CHECK = "kubernetes.authorization.PathCheck"
+GROUP_CHECK = "kubernetes.authorization.GroupCheck"
+RESOURCE_CHECK = "kubernetes.authorization.ResourceCheck"
+DECISION = "kubernetes.authorization.Decision"
 OPAQUE = (QUANTITY, SEMVER, URL, IP, CIDR, FORMAT, AUTHORIZER, PATH_CHECK, GROUP_CHECK, RESOURCE_CHECK, DECISION)
 ANY = "any"
 """A parameter of any type: `dyn` as a parameter's type matches no value"""

@@ -17,7 +17,9 @@ from moorings_core.base.bounded_cache import memoize
 
 from .declare import function, method
 
-TEXT, NUMBER, TEXTS = "string", "int", "list string"
+TEXT = "string"
+NUMBER = "int"
+TEXTS = "list string"
 
 
 def _position(text: str, at: int) -> int:

@@ -30,8 +30,9 @@ from .server_stream import ServerStream
 
 WRITE_HIGH = 256 * 1024
 """Bytes in the write buffer, behind which an event has to wait"""
-TURN_BYTES, FRAME_COST = 4096, 64
-"""Bytes of frames that are handled before other connections have their turn, and what each frame counts besides its payload"""
+# Bytes of frames that are handled before other connections have their turn, and what each frame counts besides its payload
+TURN_BYTES = 4096
+FRAME_COST = 64
 
 
 class ServerConnection(Http2Endpoint):

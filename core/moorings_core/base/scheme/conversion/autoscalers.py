@@ -12,15 +12,17 @@ from moorings_core.ports.objects import Object, Resource
 from . import behavior, metrics
 from .normalize import normalized
 
-FIRST, SECOND = (Resource("autoscaling", version, "horizontalpodautoscalers", "HorizontalPodAutoscaler", True) for version in ("v1", "v2"))
+FIRST = Resource("autoscaling", "v1", "horizontalpodautoscalers", "HorizontalPodAutoscaler", True)
+SECOND = Resource("autoscaling", "v2", "horizontalpodautoscalers", "HorizontalPodAutoscaler", True)
 PREFIX = "autoscaling.alpha.kubernetes.io/"
-METRICS, CURRENT, CONDITIONS, BEHAVIOR = (PREFIX + name for name in ("metrics", "current-metrics", "conditions", "behavior"))
+METRICS = PREFIX + "metrics"
+CURRENT = PREFIX + "current-metrics"
+CONDITIONS = PREFIX + "conditions"
+BEHAVIOR = PREFIX + "behavior"
 ANNOTATIONS = {METRICS, CURRENT, CONDITIONS, BEHAVIOR, PREFIX + "scale-down-tolerance", PREFIX + "scale-up-tolerance"}
 DEFAULT_UTILIZATION = 80
-_SPEC, _STATUS = (
-    ("scaleTargetRef", "minReplicas", "maxReplicas"),
-    ("observedGeneration", "lastScaleTime", "currentReplicas", "desiredReplicas"),
-)
+_SPEC = ("scaleTargetRef", "minReplicas", "maxReplicas")
+_STATUS = ("observedGeneration", "lastScaleTime", "currentReplicas", "desiredReplicas")
 
 
 def from_second(scaler: Object) -> Object:

@@ -26,7 +26,8 @@ _WANTED = {
     "rule": ("bool", "cel expression must evaluate to a bool"),
     "messageExpression": ("string", "messageExpression must evaluate to a string"),
 }
-MAX_EXPRESSION_COST, MAX_SCHEMA_COST = 10_000_000, 100_000_000
+MAX_EXPRESSION_COST = 10_000_000
+MAX_SCHEMA_COST = 100_000_000
 _TOLD_MOST = 4
 """How many rules are named where all together cost too much"""
 _HINT = "(try simplifying the rule, or adding maxItems, maxProperties, and maxLength where arrays, maps, and strings are declared)"

@@ -18,7 +18,8 @@ from moorings_core.ports.objects import Object, condition_status
 
 from . import go_structs, printer_columns, pruning, structural_schema
 
-GROUP, PLURAL = "apiextensions.k8s.io", "customresourcedefinitions"
+GROUP = "apiextensions.k8s.io"
+PLURAL = "customresourcedefinitions"
 APPROVED = "api-approved.kubernetes.io"
 CLEANUP = "customresourcecleanup.apiextensions.k8s.io"
 COLUMN_TYPES = ("boolean", "date", "integer", "number", "string")

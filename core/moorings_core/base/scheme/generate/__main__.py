@@ -14,7 +14,8 @@ from .omitempty import mark
 from .resources import gated, groups, resources
 
 OUTPUT = Path(__file__).parent.parent / "facts.json"
-VERSION, STAGING_VERSION = "v1.37.2", "v0.37.2"
+VERSION = "v1.37.2"
+STAGING_VERSION = "v0.37.2"
 STAGING = ("api", "apimachinery", "apiextensions-apiserver", "kube-aggregator")
 
 

@@ -11,7 +11,8 @@ from moorings_core.ports.objects import Object
 from .formats import qualified
 
 STATUSES = ("False", "True", "Unknown")
-MAX_REASON_LENGTH, MAX_MESSAGE_LENGTH = 1024, 32 * 1024
+MAX_REASON_LENGTH = 1024
+MAX_MESSAGE_LENGTH = 32 * 1024
 REASON = re.compile(r"[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?")
 REASON_WORDS = (
     "a condition reason must start with alphabetic character, optionally followed by a string of alphanumeric characters or '_,:', and "

@@ -14,8 +14,10 @@ from moorings_core.base.scheme.field_errors import FieldError, Path, invalid
 
 IP_WORDS = "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)"
 CIDR_WORDS = "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)"
-ZEROS, MAPPED = "must not have leading 0s", "must not be an IPv4-mapped IPv6 address"
-ZEROS_IN_RANGE, MAPPED_RANGE = f"{ZEROS} in IP or prefix length", "must not have an IPv4-mapped IPv6 address"
+ZEROS = "must not have leading 0s"
+MAPPED = "must not be an IPv4-mapped IPv6 address"
+ZEROS_IN_RANGE = f"{ZEROS} in IP or prefix length"
+MAPPED_RANGE = "must not have an IPv4-mapped IPv6 address"
 BITS = "must not have bits set beyond the prefix length"
 STRICT = (ZEROS, MAPPED, ZEROS_IN_RANGE, MAPPED_RANGE, BITS)
 """Rules that are younger than the fields: what is stored may break them"""

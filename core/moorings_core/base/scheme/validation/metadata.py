@@ -13,7 +13,10 @@ from .formats import named, qualified
 
 MAX_ANNOTATION_BYTES = 256 * 1024
 METADATA = Path("metadata")
-NAME, LABELS, ANNOTATIONS, OWNERS = (METADATA / field for field in ("name", "labels", "annotations", "ownerReferences"))
+NAME = METADATA / "name"
+LABELS = METADATA / "labels"
+ANNOTATIONS = METADATA / "annotations"
+OWNERS = METADATA / "ownerReferences"
 OWNER = ("apiVersion", "kind", "name", "uid", "controller", "blockOwnerDeletion")
 """The fields of a reference to an owner, of which the first four must be there"""
 STANDARD_FINALIZERS = ("kubernetes", "orphan", "foregroundDeletion")

@@ -19,7 +19,9 @@ from moorings_core.ports.objects import Key, Object
 log = get_logger(__name__)
 TOKEN = re.compile(r"([a-z0-9]{6})\.([a-z0-9]{16})")
 GROUP = re.compile(r"system:bootstrappers:[a-z0-9:-]{0,255}[a-z0-9]")
-TYPE, NAMESPACE, BASE_GROUP = "bootstrap.kubernetes.io/token", "kube-system", "system:bootstrappers"
+TYPE = "bootstrap.kubernetes.io/token"
+NAMESPACE = "kube-system"
+BASE_GROUP = "system:bootstrappers"
 
 
 def check(cache: WatchCache, token: str) -> User | None:

@@ -18,7 +18,8 @@ from .authorizer import UnionAuthorizer
 from .policy_rules import described, missing
 from .rbac import RbacAuthorizer
 
-ROLES, BINDINGS = ("roles", "clusterroles"), ("rolebindings", "clusterrolebindings")
+ROLES = ("roles", "clusterroles")
+BINDINGS = ("rolebindings", "clusterrolebindings")
 EVERYTHING = ({"verbs": ["*"], "apiGroups": ["*"], "resources": ["*"]}, {"verbs": ["*"], "nonResourceURLs": ["*"]})
 GARBAGE_COLLECTOR_FIELDS = ("ownerReferences", "finalizers")
 SERVER_MANAGED_FIELDS = ("managedFields", "resourceVersion", "generation")

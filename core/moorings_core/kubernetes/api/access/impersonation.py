@@ -23,8 +23,10 @@ from .rbac import ACCOUNT
 from .service_account_tokens import EXTRA as NODE_EXTRA
 from .service_account_tokens import account_user
 
-AUTHENTICATED, UNAUTHENTICATED = "system:authenticated", "system:unauthenticated"
-PREFIX, EXTRA = "impersonate-", "impersonate-extra-"
+AUTHENTICATED = "system:authenticated"
+UNAUTHENTICATED = "system:unauthenticated"
+PREFIX = "impersonate-"
+EXTRA = "impersonate-extra-"
 AUTHENTICATION = "authentication.k8s.io"
 OLD = ""
 """The mode without a name, of the verb impersonate"""

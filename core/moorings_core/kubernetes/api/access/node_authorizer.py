@@ -20,7 +20,8 @@ from .csi_driver_secrets import is_of_driver
 from .node_view import NodeIndexes, NodeView
 from .policy_rules import PolicyRule
 
-NODES, PREFIX = "system:nodes", "system:node:"
+NODES = "system:nodes"
+PREFIX = "system:node:"
 LEASES = "kube-node-lease"
 NodeSecrets = Callable[[WatchCache, str, Sequence[Object]], Iterable[Key]]
 """Returns further Secrets that a node may read, given its name and its pods"""

@@ -20,7 +20,8 @@ from moorings_core.ports.network import WIREGUARD_KEY
 from moorings_core.ports.objects import Key, Object
 
 STORAGE = "storage.k8s.io"
-SNAPSHOT, GROUP = "snapshot.storage.k8s.io", "groupsnapshot.storage.k8s.io"
+SNAPSHOT = "snapshot.storage.k8s.io"
+GROUP = "groupsnapshot.storage.k8s.io"
 SELECTED_NODE = "volume.kubernetes.io/selected-node"
 SIDECARS = "storage.moorings.dev/sidecars"
 TOPOLOGY_ANNOTATION = "storage.moorings.dev/topology"

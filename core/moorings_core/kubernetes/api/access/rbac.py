@@ -19,7 +19,9 @@ from moorings_core.ports.objects import Key, Object
 from .attributes import RBAC, Attributes, Decision, quoted
 from .policy_rules import PolicyRule, parse
 
-MAX_CACHED_PERMISSIONS, MAX_CACHED_GROUPS, MAX_INDEXED_SUBJECTS = 4096, 1000, 1000
+MAX_CACHED_PERMISSIONS = 4096
+MAX_CACHED_GROUPS = 1000
+MAX_INDEXED_SUBJECTS = 1000
 ACCOUNT = "system:serviceaccount:"
 Subject = tuple[str, str, str]
 """(kind "User" or "Group", name, the namespace that the binding is for: "" is all)"""

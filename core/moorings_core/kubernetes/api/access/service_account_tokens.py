@@ -27,16 +27,22 @@ from .rbac import ACCOUNT
 
 LEEWAY = 60.0
 """Seconds for which a token stays valid after the deletionTimestamp of its bound object"""
-EXTENDED_FROM, EXTENDED_TO = 3607, 365 * 24 * 3600
-"""A token requested for this long, as for every pod, is valid for longer, for clients that do not reload it. Upstream's numbers."""
-INVALID_SINCE, LAST_USED = (f"kubernetes.io/legacy-token-{word}" for word in ("invalid-since", "last-used"))
+# A token requested for this long, as for every pod, is valid for longer, for clients that do not reload it. Upstream's numbers.
+EXTENDED_FROM = 3607
+EXTENDED_TO = 365 * 24 * 3600
+
+INVALID_SINCE = "kubernetes.io/legacy-token-invalid-since"
+LAST_USED = "kubernetes.io/legacy-token-last-used"
 """Labels of Secrets: upstream's controller marks unused tokens, and the server sets the date of the last use"""
 AUTO_GENERATED_WARNING = (
     "Use tokens from the TokenRequest API or manually created secret-based tokens instead of auto-generated secret-based tokens."
 )
-EXTRA, AUDIT = "authentication.kubernetes.io/", "authentication.k8s.io/"
+EXTRA = "authentication.kubernetes.io/"
+AUDIT = "authentication.k8s.io/"
 MAX_CACHED_TOKENS = 4096
-VALID, STALE, LEGACY = (f"serviceaccount_{kind}_tokens" for kind in ("valid", "stale", "legacy"))
+VALID = "serviceaccount_valid_tokens"
+STALE = "serviceaccount_stale_tokens"
+LEGACY = "serviceaccount_legacy_tokens"
 PLURALS = {"pod": "pods", "secret": "secrets", "node": "nodes"}
 
 

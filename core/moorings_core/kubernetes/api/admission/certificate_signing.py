@@ -20,7 +20,8 @@ from moorings_core.kubernetes.api.requests.context import MASTERS, User
 from moorings_core.ports.objects import Object, Resource
 
 GROUP = "certificates.k8s.io"
-REQUESTS, BUNDLES = "certificatesigningrequests", "clustertrustbundles"
+REQUESTS = "certificatesigningrequests"
+BUNDLES = "clustertrustbundles"
 CLIENT = "kubernetes.io/kube-apiserver-client"
 OF_NODES = ("kubernetes.io/kubelet-serving", "kubernetes.io/kube-apiserver-client-kubelet")
 

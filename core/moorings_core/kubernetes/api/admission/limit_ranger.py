@@ -119,7 +119,8 @@ def _too_wide(kind: str, name: str, bound: Quantity, requests: ResourceList, lim
     return f"{head}, but provided ratio is {float(limit / request):.6f}" if limit / request > bound.value else ""
 
 
-PODS, CLAIMS = ("", "pods"), ("", "persistentvolumeclaims")
+PODS = ("", "pods")
+CLAIMS = ("", "persistentvolumeclaims")
 MUTATE = (PluginStep("LimitRanger", apply_defaults, ("CREATE",), PODS),)
 VALIDATE = (
     PluginStep("LimitRanger", check, ("CREATE",), PODS),

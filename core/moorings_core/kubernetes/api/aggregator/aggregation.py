@@ -39,9 +39,12 @@ from moorings_core.ports.objects import Key, Object, condition_of
 from .proxy_identity import ProxyIdentity
 
 log = get_logger(__name__)
-GROUP, PLURAL = "apiregistration.k8s.io", "apiservices"
+GROUP = "apiregistration.k8s.io"
+PLURAL = "apiservices"
 MANAGED = "kube-aggregator.kubernetes.io/automanaged"
-CHECK_SECONDS, CHECK_TIMEOUT, SCHEMA_SECONDS = 10.0, 5.0, 60.0
+CHECK_SECONDS = 10.0
+CHECK_TIMEOUT = 5.0
+SCHEMA_SECONDS = 60.0
 CHECK_ATTEMPTS = 5
 """Requests at once, one of which has to succeed: a single lost one does not make a server unavailable to everybody"""
 TOKEN_MARKS = "!#$&'*+-.^_`|~"

@@ -22,8 +22,12 @@ from moorings_core.ports.objects import Key, Object, condition_of
 from moorings_core.ports.store import DeleteRecord, Operation
 
 GROUP = "networking.k8s.io"
-MANAGED_BY, FAMILY, MANAGER = "ipaddress.kubernetes.io/managed-by", "ipaddress.kubernetes.io/ip-family", "ipallocator.k8s.io"
-MIN_STATIC, MAX_STATIC, STATIC_PART = 16, 256, 16
+MANAGED_BY = "ipaddress.kubernetes.io/managed-by"
+FAMILY = "ipaddress.kubernetes.io/ip-family"
+MANAGER = "ipallocator.k8s.io"
+MIN_STATIC = 16
+MAX_STATIC = 256
+STATIC_PART = 16
 OWNER = Manager(update_tracking.SERVER, UPDATE, f"{GROUP}/v1")
 SEARCH = 1 << 20
 """Addresses that are tried before a range counts as full."""

@@ -11,7 +11,8 @@ from moorings_core.kubernetes.api.cache.watch_cache import WatchCache, put_recor
 from moorings_core.ports.objects import Key, Object, key_of
 from moorings_core.ports.store import DeleteRecord, Operation
 
-GROUP, PLURAL = "", "nodeports"
+GROUP = ""
+PLURAL = "nodeports"
 
 
 def ports_of(service: Object | None) -> set[int]:

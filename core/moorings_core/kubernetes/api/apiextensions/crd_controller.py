@@ -27,7 +27,9 @@ from moorings_core.ports.objects import Key, Object, condition_status, key_of
 log = get_logger(__name__)
 SETTLE_SECONDS = 2.0
 RETRY_SECONDS = 1.0
-GROUP, PLURAL, CLEANUP = crd_strategy.GROUP, crd_strategy.PLURAL, crd_strategy.CLEANUP
+GROUP = crd_strategy.GROUP
+PLURAL = crd_strategy.PLURAL
+CLEANUP = crd_strategy.CLEANUP
 
 
 class CrdController:

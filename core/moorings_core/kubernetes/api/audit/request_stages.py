@@ -19,7 +19,8 @@ from moorings_core.kubernetes.api.requests.request_info import RequestInfo
 
 from .policy import RequestAuditConfig
 
-HEADER, MAX_ID_LENGTH = "audit-id", 64
+HEADER = "audit-id"
+MAX_ID_LENGTH = 64
 TRUNCATED = {"audit.k8s.io/truncated": "true"}
 """Annotation of an event whose body was too long"""
 _PROCESS = str(uuid.uuid4())[:24]

@@ -23,8 +23,10 @@ Scope = tuple[Literal["namespace", "name", "node"], str]
 """What all objects have in common whose changes a listener wants"""
 HISTORY = 10_000
 """How many changes of a collection a watch can go back to at most; older than the store's history they go earlier (`forget`)"""
-HISTORY_BYTES, MIN_HISTORY = 32 << 20, 100
-"""The JSON of replaced objects that the history of a collection may hold, and the changes that it keeps whatever their size"""
+# The JSON of replaced objects that the history of a collection may hold, and the changes that it keeps whatever their size
+HISTORY_BYTES = 32 << 20
+MIN_HISTORY = 100
+
 UNPACKED = 256
 """The newest changes of a collection, which watchers may still be reading"""
 _HEAD = b'{"metadata":{'

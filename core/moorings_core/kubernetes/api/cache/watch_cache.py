@@ -25,12 +25,15 @@ from .collection import Change, Collection, Stored
 from .shared_parts import share_parts
 
 log = get_logger(__name__)
-EVENTS, PODS = ("", "events"), ("", "pods")
+EVENTS = ("", "events")
+PODS = ("", "pods")
 SERVICE_RECORDS = ("core/nodeports/", "networking.k8s.io/ipaddresses/")
 """Keys that follow a Service in its commit. No request may run in between: a deletion would leave them behind"""
 MAX_SHARED_FIELDS = 20_000
-FIRST_RETRY_SECONDS, MAX_RETRY_SECONDS = 0.1, 5.0
-"""Seconds between attempts to follow the store"""
+# Seconds between attempts to follow the store
+FIRST_RETRY_SECONDS = 0.1
+MAX_RETRY_SECONDS = 5.0
+
 _fields: dict[bytes, Object] = {}
 _shared_ids: set[int] = set()
 """Of the values of `_fields`, which keeps them alive"""

@@ -19,7 +19,8 @@ _LEVELS = {  # shares, lendable percent, queues, hand
     "global-default": (20, 50, 128, 6),
 }
 _EVERYBODY = ("system:unauthenticated", "system:authenticated")
-_MANAGER, _SCHEDULER = "system:kube-controller-manager", "system:kube-scheduler"
+_MANAGER = "system:kube-controller-manager"
+_SCHEDULER = "system:kube-scheduler"
 
 
 def objects() -> list[tuple[Resource, Object]]:

@@ -22,7 +22,8 @@ from moorings_core.ports.objects import Key, Object
 from .bootstrap_config import GROUP
 
 log = get_logger(__name__)
-SCHEMAS, LEVELS = "flowschemas", "prioritylevelconfigurations"
+SCHEMAS = "flowschemas"
+LEVELS = "prioritylevelconfigurations"
 DANGLING = "Dangling"
 MANAGER = "api-priority-and-fairness-config-consumer-v1"
 RETRY_SECONDS = 1.0

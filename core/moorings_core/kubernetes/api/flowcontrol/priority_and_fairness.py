@@ -41,8 +41,10 @@ SEATS = 600
 WAIT_SECONDS = 15.0
 REMEMBERED = 10_000
 LONG_RUNNING = ("exec", "attach", "portforward", "proxy", "log")
-SCHEMA_HEADER, LEVEL_HEADER = "X-Kubernetes-PF-FlowSchema-UID", "X-Kubernetes-PF-PriorityLevel-UID"
-LABELS, PREFIX = ("priority_level", "flow_schema"), "apiserver_flowcontrol_"
+SCHEMA_HEADER = "X-Kubernetes-PF-FlowSchema-UID"
+LEVEL_HEADER = "X-Kubernetes-PF-PriorityLevel-UID"
+LABELS = ("priority_level", "flow_schema")
+PREFIX = "apiserver_flowcontrol_"
 Names = tuple[str, str]
 NO_QUERY: Mapping[str, str] = MappingProxyType({})
 

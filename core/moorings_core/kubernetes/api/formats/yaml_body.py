@@ -21,8 +21,10 @@ from moorings_core.kernel.oom_score import without_oom_protection
 
 MERGE = "tag:yaml.org,2002:merge"
 COLLECTIONS = (None, "!", "tag:yaml.org,2002:map", "tag:yaml.org,2002:seq")
-FREE_ALIASES, FREE_DECODES = 100, 1000
-RATIO_LOW, RATIO_HIGH = 400_000, 4_000_000
+FREE_ALIASES = 100
+FREE_DECODES = 1000
+RATIO_LOW = 400_000
+RATIO_HIGH = 4_000_000
 SCALARS_KEPT = 10_000
 
 

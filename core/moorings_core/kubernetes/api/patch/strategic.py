@@ -14,8 +14,10 @@ import orjson
 
 from .errors import KeyMissing, PatchError
 
-PATCH, RETAIN = "$patch", "$retainKeys"
-ORDER, DELETE_FROM = "$setElementOrder/", "$deleteFromPrimitiveList/"
+PATCH = "$patch"
+RETAIN = "$retainKeys"
+ORDER = "$setElementOrder/"
+DELETE_FROM = "$deleteFromPrimitiveList/"
 
 
 class Node(Protocol):

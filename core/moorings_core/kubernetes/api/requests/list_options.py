@@ -8,7 +8,10 @@ from moorings_core.base.scheme.field_errors import FieldError, forbidden, not_su
 from moorings_core.ports.objects import Resource
 
 LIST_OPTIONS = Resource("meta.k8s.io", "v1", "listoptions", "ListOptions", False)
-MATCH, EXACT, NOT_OLDER, INITIAL = "resourceVersionMatch", "Exact", "NotOlderThan", "sendInitialEvents"
+MATCH = "resourceVersionMatch"
+EXACT = "Exact"
+NOT_OLDER = "NotOlderThan"
+INITIAL = "sendInitialEvents"
 
 
 def list_errors(query: Mapping[str, str]) -> list[FieldError]:

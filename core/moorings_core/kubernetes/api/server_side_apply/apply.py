@@ -23,7 +23,8 @@ from .managed_fields import UPDATE, Manager, Trees, managed_fields, trees_of
 from .object_merge import merge, remove
 
 KUBECTL = "kubectl"
-BEFORE, CLIENT_SIDE = "before-first-apply", "kubectl-client-side-apply"
+BEFORE = "before-first-apply"
+CLIENT_SIDE = "kubectl-client-side-apply"
 LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
 

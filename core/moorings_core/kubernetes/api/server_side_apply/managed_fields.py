@@ -14,8 +14,10 @@ from moorings_core.ports.objects import Object
 
 from .fields_v1 import NONE, Tree, changes, difference, is_tree, union
 
-APPLY, UPDATE = "Apply", "Update"
-ANCIENT, MAX_UPDATE_MANAGERS = "ancient-changes", 10
+APPLY = "Apply"
+UPDATE = "Update"
+ANCIENT = "ancient-changes"
+MAX_UPDATE_MANAGERS = 10
 
 
 @dataclass(frozen=True, slots=True)

@@ -24,7 +24,9 @@ from moorings_core.kubernetes.api.server_side_apply.managed_fields import UPDATE
 from moorings_core.ports.errors import BadRequest
 from moorings_core.ports.objects import Key, Object, Resource
 
-DEFAULT_TOKEN_SECONDS, MIN_TOKEN_SECONDS, MAX_TOKEN_SECONDS = 3600, 600, 1 << 32
+DEFAULT_TOKEN_SECONDS = 3600
+MIN_TOKEN_SECONDS = 600
+MAX_TOKEN_SECONDS = 1 << 32
 ACCOUNTS = Resource("", "v1", "serviceaccounts", "ServiceAccount", True)
 BOUND_KINDS = {"Pod": "pods", "Secret": "secrets", "Node": "nodes"}
 TOKENS = Resource("authentication.k8s.io", "v1", "tokenrequests", "TokenRequest", True)

@@ -29,7 +29,8 @@ log = get_logger(__name__)
 AGENT_PORT = 10250
 HEAD_SECONDS = 60.0
 CHUNK = 256 * 1024
-CONFIRMED_SECONDS, CONFIRMED = 600.0, 4096
+CONFIRMED_SECONDS = 600.0
+CONFIRMED = 4096
 HOP_BY_HOP_HEADERS = {
     "connection",
     "keep-alive",

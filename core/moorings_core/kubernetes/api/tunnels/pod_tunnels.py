@@ -25,7 +25,8 @@ from .service_resolver import addresses_of
 
 log = get_logger(__name__)
 PROTOCOL = "v4.channel.k8s.io"
-DATA, ERROR = 0, 1
+DATA = 0
+ERROR = 1
 CHUNK = 64 * 1024
 OPEN_SECONDS = 10.0
 

@@ -11,7 +11,8 @@ from moorings_core.base.scheme.field_errors import FieldError, Path, forbidden
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
 from moorings_core.ports.objects import Key, Object, Resource
 
-GROUP, LABEL = "resource.k8s.io", "resource.kubernetes.io/admin-access"
+GROUP = "resource.k8s.io"
+LABEL = "resource.kubernetes.io/admin-access"
 CLAIMS = {"resourceclaims": (), "resourceclaimtemplates": ("spec",)}
 """Kinds that request devices, with the path to their claim's spec below their own"""
 

@@ -42,7 +42,8 @@ from .pod_status import is_pod_status, keeping_spec, patches_only_status
 from .write_planner import Change, WritePlanner
 
 PATCH_OPTIONS = Resource("meta.k8s.io", "v1", "patchoptions", "PatchOptions", False)
-NAME_TRIES, TRIES = 5, 1000
+NAME_TRIES = 5
+TRIES = 1000
 T = TypeVar("T")
 
 

@@ -39,7 +39,8 @@ def set_defaults_policy(obj: Object) -> None:
 
 REASONS = ("Forbidden", "Invalid", "RequestEntityTooLarge")
 PATCHES = ("ApplyConfiguration", "JSONPatch")
-MAX_AUDIT_ANNOTATIONS, MAX_VALUE_EXPRESSION_BYTES = 20, 5 * 1024
+MAX_AUDIT_ANNOTATIONS = 20
+MAX_VALUE_EXPRESSION_BYTES = 5 * 1024
 NEITHER = "validations or auditAnnotations must contain at least one item"
 _RESERVED = "true|false|null|in|as|break|const|continue|else|for|function|if|import|let|loop|package|namespace|return|var|void|while"
 _IDENTIFIER = re.compile(rf"(?!({_RESERVED})$)[_a-zA-Z][_a-zA-Z0-9]*")

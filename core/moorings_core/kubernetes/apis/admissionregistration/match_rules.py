@@ -15,7 +15,9 @@ from moorings_core.kubernetes.apis.admissionregistration.cel_expressions import 
 from moorings_core.ports.objects import Object
 
 MUTABLE = ("*", "CONNECT", "CREATE", "UPDATE")
-FAILURE, MATCH, REINVOCATION = ("Fail", "Ignore"), ("Equivalent", "Exact"), ("IfNeeded", "Never")
+FAILURE = ("Fail", "Ignore")
+MATCH = ("Equivalent", "Exact")
+REINVOCATION = ("IfNeeded", "Never")
 OPERATIONS = ("*", "CONNECT", "CREATE", "DELETE", "UPDATE")
 SCOPES = ("*", "Cluster", "Namespaced")
 MAX_MATCH_CONDITIONS = 64

@@ -16,9 +16,11 @@ from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.strategy import Strategy
 from moorings_core.ports.objects import Object
 
-BUNDLE, SIGNER = Path("spec.trustBundle"), Path("spec.signerName")
+BUNDLE = Path("spec.trustBundle")
+SIGNER = Path("spec.signerName")
 MAX_BYTES = 1 << 20
-MAX_DOMAIN_LENGTH, MAX_SIGNER_NAME_LENGTH = 253, 253 + 253 + 63 + 1 + 1
+MAX_DOMAIN_LENGTH = 253
+MAX_SIGNER_NAME_LENGTH = 253 + 253 + 63 + 1 + 1
 OMITTED = "<value omitted>"
 _BLOCK = re.compile(r"-----BEGIN ([^\n-]+)-----[ \t]*\n(.*?)-----END \1-----", re.DOTALL)
 

@@ -28,7 +28,8 @@ def set_new_event_defaults(event: Object) -> None:
     event.setdefault("deprecatedSource", {})
 
 
-MOST, NOTE_MOST = 128, 1024
+MOST = 128
+NOTE_MOST = 1024
 OTHER_HOME = "does not match event.namespace"
 UNSET = "needs to be unset"
 TYPES = ("Normal", "Warning")

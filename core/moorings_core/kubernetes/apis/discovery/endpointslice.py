@@ -32,7 +32,10 @@ def set_defaults(obj: Object) -> None:
 
 
 ADDRESS_TYPES = ("FQDN", "IPv4", "IPv6")
-MAX_ADDRESSES, MAX_PORTS, MAX_ENDPOINTS, MAX_HINTS = 100, 20000, 1000, 8
+MAX_ADDRESSES = 100
+MAX_PORTS = 20000
+MAX_ENDPOINTS = 1000
+MAX_HINTS = 8
 IMMUTABLE = "field is immutable"
 
 

@@ -32,10 +32,13 @@ def set_defaults(obj: Object) -> None:
 
 
 SPEC = Path("spec")
-TYPES, RESPONSES = ("Exempt", "Limited"), ("Queue", "Reject")
-MAX_QUEUES, HASH_BITS = 10_000_000, 60
+TYPES = ("Exempt", "Limited")
+RESPONSES = ("Queue", "Reject")
+MAX_QUEUES = 10_000_000
+HASH_BITS = 60
 EXEMPT = "exempt"
-COUNT, PERCENT = "must be a non-negative integer", "must be between 0 and 100, inclusive"
+COUNT = "must be a non-negative integer"
+PERCENT = "must be between 0 and 100, inclusive"
 
 
 def validate(obj: Object) -> list[FieldError]:

@@ -25,7 +25,8 @@ from moorings_core.ports.objects import Object
 
 SPEC = Path("spec")
 PATH_TYPES = ("Exact", "ImplementationSpecific", "Prefix")
-NOT_IN_PATHS, NOT_AT_ENDS = ("//", "/./", "/../", "%2f", "%2F"), ("/..", "/.")
+NOT_IN_PATHS = ("//", "/./", "/../", "%2f", "%2F")
+NOT_AT_ENDS = ("/..", "/.")
 CLASS_ANNOTATION = "kubernetes.io/ingress.class"
 
 

@@ -29,7 +29,8 @@ def set_defaults(obj: Object) -> None:
         spec["policyTypes"] = ["Ingress", "Egress"] if spec.get("egress") else ["Ingress"]
 
 
-DIRECTIONS, PROTOCOLS = ("Ingress", "Egress"), ("TCP", "UDP", "SCTP")
+DIRECTIONS = ("Ingress", "Egress")
+PROTOCOLS = ("TCP", "UDP", "SCTP")
 
 
 def validate(obj: Object) -> list[FieldError]:

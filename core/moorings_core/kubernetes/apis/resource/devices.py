@@ -28,11 +28,19 @@ if TYPE_CHECKING:
     from moorings_core.base.cel.schema_size import SizeBound
     from moorings_core.base.cel.type_checker import Checker
 
-MAX_ID_LENGTH, MAX_DOMAIN_LENGTH, MAX_POOL_NAME_LENGTH = 32, 63, 253
-MAX_SELECTORS, MAX_CONFIG, MAX_CONDITIONS = 32, 32, 4
-MAX_EXPRESSION_BYTES, MAX_PARAMETER_BYTES = 10 * 1024, 10 * 1024
-MAX_COST, MAX_ATTRIBUTES, MAX_VALUE_BYTES = 1_000_000, 32, 64
-EFFECTS, OPERATORS = ("NoExecute", "NoSchedule", "None"), ("Equal", "Exists")
+MAX_ID_LENGTH = 32
+MAX_DOMAIN_LENGTH = 63
+MAX_POOL_NAME_LENGTH = 253
+MAX_SELECTORS = 32
+MAX_CONFIG = 32
+MAX_CONDITIONS = 4
+MAX_EXPRESSION_BYTES = 10 * 1024
+MAX_PARAMETER_BYTES = 10 * 1024
+MAX_COST = 1_000_000
+MAX_ATTRIBUTES = 32
+MAX_VALUE_BYTES = 64
+EFFECTS = ("NoExecute", "NoSchedule", "None")
+OPERATORS = ("Equal", "Exists")
 NO_DOMAIN = "a fully qualified name must be a domain and a name separated by a slash"
 _VALUES = {"type": "object", "additionalProperties": {"x-kubernetes-int-or-string": True}}
 _ANYTHING = {"type": "object", "additionalProperties": _VALUES}

@@ -14,7 +14,9 @@ from moorings_core.kubernetes.apis.resource import devices
 from moorings_core.kubernetes.apis.strategy import ALL_METADATA, Strategy
 from moorings_core.ports.objects import Object
 
-SELECTOR, TAINT, CONDITIONS = Path("spec") / "deviceSelector", Path("spec") / "taint", Path("status") / "conditions"
+SELECTOR = Path("spec") / "deviceSelector"
+TAINT = Path("spec") / "taint"
+CONDITIONS = Path("status") / "conditions"
 MAX_CONDITIONS = 8
 
 

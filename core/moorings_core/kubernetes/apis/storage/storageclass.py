@@ -28,7 +28,8 @@ def set_defaults(obj: Object) -> None:
 
 CLASS_POLICIES = ("Delete", "Retain")
 BINDING = ("Immediate", "WaitForFirstConsumer")
-MAX_PARAMETERS, MAX_PARAMETER_BYTES = 512, 256 * 1024
+MAX_PARAMETERS = 512
+MAX_PARAMETER_BYTES = 256 * 1024
 
 
 def validate(obj: Object) -> list[FieldError]:

@@ -18,8 +18,10 @@ from moorings_core.ports.objects import Object
 from .generated_claims import BY_POD, generate, templates_of
 from .reservations import BY_NEED, is_done, release, reserve
 
-POD, CLAIM, DEALLOCATED = "pod", "claim", "deallocated"
-"""The last is work of its own: the scheduler adds the finalizer before it allocates, so its state alone does not say that it can go."""
+# The last is work of its own: the scheduler adds the finalizer before it allocates, so its state alone does not say that it can go.
+POD = "pod"
+CLAIM = "claim"
+DEALLOCATED = "deallocated"
 
 
 class ResourceClaimController:

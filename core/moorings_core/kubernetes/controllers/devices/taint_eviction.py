@@ -20,7 +20,8 @@ from . import taints
 from .taint_rule_status import is_observed, selected_claims, update_status
 from .taints import BY_POOL, BY_SELECTOR, BY_TAINTED, NO_EXECUTE
 
-REASON, EVENT = "DeletionByDeviceTaintManager", "DeviceTaintManagerEviction"
+REASON = "DeletionByDeviceTaintManager"
+EVENT = "DeviceTaintManagerEviction"
 STATUS_SECONDS = 10.0
 """The least time between two counts of a rule's pods"""
 

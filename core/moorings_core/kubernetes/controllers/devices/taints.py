@@ -16,8 +16,11 @@ from moorings_core.kubernetes.controllers.framework import View
 from moorings_core.ports.objects import Object
 
 NO_EXECUTE = "NoExecute"
-BY_SELECTOR, BY_POOL, BY_TAINTED = "device selector", "device pool", "tainted devices"
-"""Indexes. A selector is "DRIVER POOL DEVICE", with * for any: rules are found by theirs, claims by all that match their devices."""
+# Indexes. A selector is "DRIVER POOL DEVICE", with * for any: rules are found by theirs, claims by all that match their devices.
+BY_SELECTOR = "device selector"
+BY_POOL = "device pool"
+BY_TAINTED = "tainted devices"
+
 ANY = "*"
 
 

@@ -12,9 +12,12 @@ from moorings_core.base.monitoring.metrics import HistogramFamily, Metric
 
 from .intents import WorkKey
 
-BACKOFF_FIRST, BACKOFF_MOST = 0.005, 60.0
-PACE, BURST = 0.1, 20
-"""A key that is charged has so many turns at once, then one in so many seconds"""
+BACKOFF_FIRST = 0.005
+BACKOFF_MOST = 60.0
+# A key that is charged has so many turns at once, then one in so many seconds
+PACE = 0.1
+BURST = 20
+
 WAIT_SECONDS = (0.001, 0.01, 0.1, 1, 10)
 
 

@@ -18,9 +18,14 @@ from .metrics import Failure, Proposal, ResourceOf, Workload, documents, failure
 from .replica_calculator import TOLERANCE, NoMetric, Tolerances
 from .scaling_behavior import Bounds, ScalingHistory, TimestampedValue, apply_behavior
 
-PERIOD, AT_ONCE = 15.0, 0.0
-ABOVE, BELOW = ("Current number of replicas above Spec.MaxReplicas", "Current number of replicas below Spec.MinReplicas")
-ABLE, ACTIVE, LIMITED, ZERO = "AbleToScale", "ScalingActive", "ScalingLimited", "ScaledToZero"
+PERIOD = 15.0
+AT_ONCE = 0.0
+ABOVE = "Current number of replicas above Spec.MaxReplicas"
+BELOW = "Current number of replicas below Spec.MinReplicas"
+ABLE = "AbleToScale"
+ACTIVE = "ScalingActive"
+LIMITED = "ScalingLimited"
+ZERO = "ScaledToZero"
 
 
 @dataclass(slots=True)

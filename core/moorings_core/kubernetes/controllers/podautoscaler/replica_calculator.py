@@ -19,8 +19,9 @@ from moorings_core.ports.objects import Object, condition_of, is_deleting
 
 MAX_REPLICAS = 2**31 - 1
 TOLERANCE = 0.1
-FIRST_MINUTES, FIRST_READY = timedelta(minutes=5), timedelta(seconds=30)
-"""How long a pod's cpu may be that of its start, and how soon it is ready if it ever was. Source: kube-controller-manager's flags."""
+# How long a pod's cpu may be that of its start, and how soon it is ready if it ever was. Source: kube-controller-manager's flags.
+FIRST_MINUTES = timedelta(minutes=5)
+FIRST_READY = timedelta(seconds=30)
 
 
 class NoMetric(Exception):

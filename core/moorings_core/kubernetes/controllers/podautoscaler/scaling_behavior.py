@@ -17,8 +17,10 @@ from .replica_calculator import MAX_REPLICAS
 
 WINDOW = 300
 """Default stabilization window for scaling down, in seconds"""
-FASTEST, FEW = 2, 4
-"""Without rules replicas may double at once, or become this many"""
+# Without rules replicas may double at once, or become this many
+FASTEST = 2
+FEW = 4
+
 MAX_PERIOD = 3600
 """No window or period is longer, in seconds"""
 FITS = ("DesiredWithinRange", "the desired count is within the acceptable range")

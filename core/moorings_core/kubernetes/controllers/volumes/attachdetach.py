@@ -41,7 +41,8 @@ SETTLED_SECONDS = 60.0
 pod that is about to start could not start without it. Upstream's populator looks as seldom"""
 OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
 ALL_AT_ONCE = {"ReadWriteMany", "ReadOnlyMany"}
-ON, STATUS = "on", "status"
+ON = "on"
+STATUS = "status"
 
 
 class AttachDetachController:

@@ -19,7 +19,8 @@ _METHODS: dict[str, tuple[str, Method]] = {
     for service, methods in (IDENTITY, CONTROLLER, GROUP_CONTROLLER, INVENTORY, NODE, REGISTRATION)
     for name, method in methods.items()
 }
-CALL_TIMEOUT, LISTEN_TIMEOUT = 60.0, 1.0
+CALL_TIMEOUT = 60.0
+LISTEN_TIMEOUT = 1.0
 
 
 class CsiError(MooringsError):

@@ -26,10 +26,14 @@ from .client import CsiClient, CsiError, is_listening
 from .csi_node import CsiNodeWriter
 
 log = get_logger(__name__)
-SCAN_SECONDS, CALM_SECONDS = 0.25, 1.0
-"""How often new sockets are looked for: often until what is there is registered."""
-STARTUP_SCAN_SECONDS, STARTUP_SECONDS = 0.03, 10.0
-"""How often right after the start, and for how long: the agent's own drivers come then, and pods wait for them"""
+# How often new sockets are looked for: often until what is there is registered.
+SCAN_SECONDS = 0.25
+CALM_SECONDS = 1.0
+
+# How often right after the start, and for how long: the agent's own drivers come then, and pods wait for them
+STARTUP_SCAN_SECONDS = 0.03
+STARTUP_SECONDS = 10.0
+
 SETTLED_NANOSECONDS = 10**9
 """Two changes of a directory that are closer together may bear the same time."""
 MAX_RETRY_DELAY = 10.0

@@ -20,7 +20,8 @@ from .errors import AttachLimitExceeded, VolumeNotReady
 from .pending_unstage import Left
 from .published_volume import PublishedVolume
 
-WAIT_SECONDS, POLL_SECONDS = 20.0, 0.1
+WAIT_SECONDS = 20.0
+POLL_SECONDS = 0.1
 RESOURCE_EXHAUSTED = 8
 """gRPC's code: ControllerPublishVolume says by it that the node is full. Source: CSI specification"""
 

@@ -46,8 +46,10 @@ from .published_volume import PublishedVolume
 
 log = get_logger(__name__)
 DRIVER_TIMEOUT = 30.0
-UNSTAGE_FIRST, UNSTAGE_MOST = 1.0, 60.0
-"""Seconds between two tries to unstage what a driver would not"""
+# Seconds between two tries to unstage what a driver would not
+UNSTAGE_FIRST = 1.0
+UNSTAGE_MOST = 60.0
+
 DATA_FILE = "vol_data.json"
 PREFIX = "csi.storage.k8s.io/"
 ACCOUNT_TOKENS = f"{PREFIX}serviceAccount.tokens"

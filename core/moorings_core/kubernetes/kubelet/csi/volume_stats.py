@@ -23,8 +23,10 @@ from .node_stage_publish import CsiMounter
 from .published_volume import PublishedVolume
 
 log = get_logger(__name__)
-LOOK_SECONDS, SETTLE_SECONDS = 60.0, 5.0
-"""Starting pods comes before counting what they have."""
+# Starting pods comes before counting what they have.
+LOOK_SECONDS = 60.0
+SETTLE_SECONDS = 5.0
+
 COMPONENT = "volumes"
 PREFIX = "kubelet_volume_stats_"
 NOTHING: Mapping[str, list[Metric]] = MappingProxyType({})

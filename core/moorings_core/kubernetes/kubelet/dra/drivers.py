@@ -24,7 +24,9 @@ from .health import HealthCache
 from .plugin import DraError, DraPlugin
 
 log = get_logger(__name__)
-WIPE_SECONDS, CHECK_SECONDS, HEALTH_RETRY_SECONDS = 30.0, 5.0, 5.0
+WIPE_SECONDS = 30.0
+CHECK_SECONDS = 5.0
+HEALTH_RETRY_SECONDS = 5.0
 HEALTH_STREAMS = 256
 
 

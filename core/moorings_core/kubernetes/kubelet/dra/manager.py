@@ -25,7 +25,8 @@ from .health import DeviceId, HealthCache
 from .plugin import DraPlugin
 
 log = get_logger(__name__)
-FIRST_RETRY_SECONDS, MAX_RETRY_SECONDS = 0.25, 15.0
+FIRST_RETRY_SECONDS = 0.25
+MAX_RETRY_SECONDS = 15.0
 REPEAT_SECONDS = 30.0
 """How often the same failure has an event"""
 HEALTH = "allocatedResourcesStatus"

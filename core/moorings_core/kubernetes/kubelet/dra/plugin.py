@@ -18,7 +18,8 @@ from moorings_core.base.protos import dra_pb2 as dra
 from moorings_core.base.protos.channels import local_channel
 from moorings_core.ports.errors import MooringsError
 
-SERVICES, HEALTH_SERVICES = ("v1.DRAPlugin", "v1beta1.DRAPlugin"), ("v1.DRAResourceHealth", "v1alpha1.DRAResourceHealth")
+SERVICES = ("v1.DRAPlugin", "v1beta1.DRAPlugin")
+HEALTH_SERVICES = ("v1.DRAResourceHealth", "v1alpha1.DRAResourceHealth")
 PACKAGE = "k8s.io.kubelet.pkg.apis.dra"
 CALL_SECONDS = 45.0
 

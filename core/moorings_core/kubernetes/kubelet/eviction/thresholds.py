@@ -12,7 +12,10 @@ from typing import NamedTuple
 from moorings_core.base.values.quantity import to_int
 from moorings_core.ports.cluster import KubeletConfig
 
-MEMORY, STORAGE, INODES, PIDS = "memory", "ephemeral-storage", "inodes", "pids"
+MEMORY = "memory"
+STORAGE = "ephemeral-storage"
+INODES = "inodes"
+PIDS = "pids"
 RESOURCES = {
     "memory.available": MEMORY,
     "nodefs.available": STORAGE,

@@ -14,8 +14,9 @@ from moorings_core.ports.runtime import ContainerState
 
 from .log_paths import PODS, log_path
 
-SUFFIX, LONGEST = ".log", 255
-"""The longest name is that of ext4 and most other file systems"""
+# The longest name is that of ext4 and most other file systems
+SUFFIX = ".log"
+LONGEST = 255
 
 
 def link_name(run: ContainerState) -> str:

@@ -14,9 +14,12 @@ from moorings_core.kernel import mounts
 from moorings_core.kubernetes.kubelet.runtime_pod_status import CONTAINER, NAME, NAMESPACE
 from moorings_core.ports.runtime import POD_UID, ContainerState
 
-LOGS, LINKS = "logs", "log-links"
-"""Directories below the agent's root"""
-PODS, CONTAINERS = Path("/var/log/pods"), Path("/var/log/containers")
+# Directories below the agent's root
+LOGS = "logs"
+LINKS = "log-links"
+
+PODS = Path("/var/log/pods")
+CONTAINERS = Path("/var/log/containers")
 
 
 def show(root: Path) -> None:

@@ -25,7 +25,8 @@ from . import links, log_paths
 log = get_logger(__name__)
 LOOK_SECONDS = 10.0
 """Source: containerLogMonitorInterval of the KubeletConfiguration"""
-COMPRESSED, UNFINISHED = ".gz", ".tmp"
+COMPRESSED = ".gz"
+UNFINISHED = ".tmp"
 CHUNK = 1 << 20
 
 

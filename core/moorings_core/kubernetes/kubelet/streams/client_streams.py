@@ -17,7 +17,13 @@ from moorings_core.base.http.duplex import websocket_messages
 
 from . import spdy
 
-STDIN, STDOUT, STDERR, ERROR, RESIZE, OTHER, CLOSE = 0, 1, 2, 3, 4, 254, 255
+STDIN = 0
+STDOUT = 1
+STDERR = 2
+ERROR = 3
+RESIZE = 4
+OTHER = 254
+CLOSE = 255
 TYPES = {"stdin": STDIN, "stdout": STDOUT, "stderr": STDERR, "error": ERROR, "resize": RESIZE}
 CHUNK = 64 * 1024
 

@@ -14,7 +14,13 @@ from dataclasses import dataclass
 
 from moorings_core.base.limits import MAX_STREAM_HEADER_BYTES
 
-SYN_STREAM, SYN_REPLY, RST_STREAM, SETTINGS, PING, GOAWAY, HEADERS = 1, 2, 3, 4, 6, 7, 8
+SYN_STREAM = 1
+SYN_REPLY = 2
+RST_STREAM = 3
+SETTINGS = 4
+PING = 6
+GOAWAY = 7
+HEADERS = 8
 FIN = 1
 _WORDS = """
 options head post put delete trace accept accept-charset accept-encoding accept-language accept-ranges age allow

@@ -12,11 +12,13 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import NamedTuple
 
-DATA, NEXT = "..data", "..data_tmp"
+DATA = "..data"
+NEXT = "..data_tmp"
 DIRECTORY_MODE = 0o755
 """Containers run as any user, whatever the agent's umask is."""
-GROUP_FILE, GROUP_DIRECTORY = 0o440, 0o2550
-"""What the pod's fsGroup may do at least. Source: upstream's volume_linux.go, for volumes that are only read"""
+# What the pod's fsGroup may do at least. Source: upstream's volume_linux.go, for volumes that are only read
+GROUP_FILE = 0o440
+GROUP_DIRECTORY = 0o2550
 
 
 class File(NamedTuple):

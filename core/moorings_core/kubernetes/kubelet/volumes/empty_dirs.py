@@ -16,7 +16,8 @@ from moorings_core.ports.objects import Object
 
 from . import fs_group
 
-ON_DISK, IN_MEMORY = 0o777, 0o1777
+ON_DISK = 0o777
+IN_MEMORY = 0o1777
 
 
 def make(path: Path, group: int | None) -> None:

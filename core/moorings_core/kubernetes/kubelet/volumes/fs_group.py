@@ -10,8 +10,9 @@ import stat
 from contextlib import suppress
 from pathlib import Path
 
-FILE, DIRECTORY = 0o660, 0o2770
-"""What the group may do at least, and that new files are the group's, too."""
+# What the group may do at least, and that new files are the group's, too.
+FILE = 0o660
+DIRECTORY = 0o2770
 
 
 def give(path: Path, group: int | None, policy: str = "Always") -> None:

@@ -16,7 +16,8 @@ from moorings_core.ports.runtime import CniDirectories
 
 from .errors import VolumeError
 
-DIRECTORY, FILE = 0o755, 0o644
+DIRECTORY = 0o755
+FILE = 0o644
 TYPES = {
     "Directory": (stat.S_ISDIR, "directory"),
     "File": (stat.S_ISREG, "file"),

@@ -17,8 +17,9 @@ from moorings_core.ports.objects import Object
 
 from .errors import VolumeError
 
-MOUNT_SECONDS, UNMOUNT_SECONDS = 30.0, 60.0
-"""What a server has to answer. Source of the second: unMountTimeout in upstream's pkg/volume/nfs"""
+# What a server has to answer. Source of the second: unMountTimeout in upstream's pkg/volume/nfs
+MOUNT_SECONDS = 30.0
+UNMOUNT_SECONDS = 60.0
 
 
 async def mount(source: Object, target: Path, options: Sequence[str], *, read_only: bool) -> str:

@@ -12,8 +12,9 @@ from moorings_core.kubernetes.scheduler.state.node_array_types import Integers
 from .candidate_cache import Cost, cost
 from .victims import Victims
 
-TURN, FINALISTS = 24, 4
-"""Violating candidates in one turn; the best of them are searched again later, as the cluster changes in between"""
+# Violating candidates in one turn; the best of them are searched again later, as the cluster changes in between
+TURN = 24
+FINALISTS = 4
 
 
 class Unfinished(Exception):

@@ -8,7 +8,8 @@ from typing import NamedTuple
 from moorings_core.kubernetes.scheduler.profiles.profile import Profile
 
 NAME = "DynamicResources"
-FILTER_TIMEOUT, BINDING_TIMEOUT = 10.0, 600.0
+FILTER_TIMEOUT = 10.0
+BINDING_TIMEOUT = 600.0
 
 
 class Arguments(NamedTuple):

@@ -26,7 +26,8 @@ from .shape import Verdict
 from .structured.results import allocations
 from .waiting_pods import WaitingPods
 
-UNAVAILABLE, LEFT_OVER = "resourceclaim not available on the node", "cannot schedule extended resource claim"
+UNAVAILABLE = "resourceclaim not available on the node"
+LEFT_OVER = "cannot schedule extended resource claim"
 REASONS = {
     Verdict.NO_DEVICES: "cannot allocate all claims",
     Verdict.INVALID_POOLS: "invalid resource pools were encountered",

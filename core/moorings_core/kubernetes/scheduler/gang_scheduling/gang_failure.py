@@ -20,7 +20,8 @@ from .gang_members import Gang
 from .gang_reports import GroupReports, PodReports
 from .gang_trial import GangDecision
 
-UNSCHEDULABLE, SCHEDULER_ERROR = "Unschedulable", "SchedulerError"
+UNSCHEDULABLE = "Unschedulable"
+SCHEDULER_ERROR = "SchedulerError"
 NOT_ENQUEUED = "The others can't be tried yet, e.g. as their ResourceClaims are still being created."
 
 

@@ -20,8 +20,9 @@ from .gang_members import Gang
 log = get_logger(__name__)
 MAX_WRITES = 64
 """In one commit: so many patches are made without a pause"""
-GROUP_SECONDS, RETRY_SECONDS = 0.1, 1.0
-"""Between writes of a PodGroup's condition, which counts pods as they arrive; and after an error"""
+# Between writes of a PodGroup's condition, which counts pods as they arrive; and after an error
+GROUP_SECONDS = 0.1
+RETRY_SECONDS = 1.0
 
 
 class PodReports:

@@ -26,11 +26,18 @@ FILTERS = (
     ("NodeDeclaredFeatures", MISSING_FEATURES),
 )
 """(plugin, reason) in the order in which they run; a set of failures has a bit for each"""
-OTHER_NAME, CORDONED, TAINTED, NOT_ENFORCED, NOT_AFFINE, NO_FEATURE, INVALID = (1 << bit for bit in range(len(FILTERS) + 1))
+OTHER_NAME = 1 << 0
+CORDONED = 1 << 1
+TAINTED = 1 << 2
+NOT_ENFORCED = 1 << 3
+NOT_AFFINE = 1 << 4
+NO_FEATURE = 1 << 5
+INVALID = 1 << len(FILTERS)
 INVALID_NODE = "node(s) could not be understood"
 CORDON = {"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}
 FATAL_EFFECTS = ("NoSchedule", "NoExecute")
-REQUIRED, PREFERRED = "requiredDuringSchedulingIgnoredDuringExecution", "preferredDuringSchedulingIgnoredDuringExecution"
+REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
+PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
 
 
 def filter_node(pods: EquivalenceClass, node: Object) -> str:

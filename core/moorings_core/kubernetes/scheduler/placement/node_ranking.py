@@ -21,11 +21,16 @@ from .inter_pod_affinity import InterPodAffinity
 from .node_groups import NodeGroups
 from .schedule_one import with_room
 
-MAX_RANKINGS, MAX_GROUPS = 32, 96
-FEW_NODES, ONE_IN = 24, 128
-"""To take in so many changed nodes, and one more for every ONE_IN nodes, costs about as much as to evaluate all nodes at once"""
-WARM_UP, COOL_DOWN = 4, 256
-"""Pods of a class in close succession before a ranking is built, and before it is built again if it had too many groups"""
+MAX_RANKINGS = 32
+MAX_GROUPS = 96
+# To take in so many changed nodes, and one more for every ONE_IN nodes, costs about as much as to evaluate all nodes at once
+FEW_NODES = 24
+ONE_IN = 128
+
+# Pods of a class in close succession before a ranking is built, and before it is built again if it had too many groups
+WARM_UP = 4
+COOL_DOWN = 256
+
 FURTHER = 8
 """For so many more pods a node is scored that was not as foreseen: a strategy that packs will choose it again"""
 MAX_KNOWN = 4096

@@ -31,7 +31,8 @@ from .node_filters import filter_node
 from .topology_spread import NOT_SPREAD, Eligibility, soft_score, violations
 
 PORTS_TAKEN = "node(s) didn't have free ports for the requested pod ports"
-NO_PREEMPTION_VICTIMS, PREEMPTION_NOT_HELPFUL = "No preemption victims found for incoming pod", "Preemption is not helpful for scheduling"
+NO_PREEMPTION_VICTIMS = "No preemption victims found for incoming pod"
+PREEMPTION_NOT_HELPFUL = "Preemption is not helpful for scheduling"
 OF_PODS = frozenset({IN_USE, TOO_MANY})
 """Volume-related reasons that preemption can resolve."""
 NOTHING: Rejections = MappingProxyType({})

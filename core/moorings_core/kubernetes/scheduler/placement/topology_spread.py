@@ -24,7 +24,8 @@ if TYPE_CHECKING:
     from moorings_core.kubernetes.scheduler.state.node_info import NodeInfoTable
     from moorings_core.kubernetes.scheduler.state.pod_info import PodInfo
 
-HOSTNAME, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
+HOSTNAME = "kubernetes.io/hostname"
+ZONE = "topology.kubernetes.io/zone"
 NOT_SPREAD = "node(s) didn't match pod topology spread constraints"
 NO_LABEL = f"{NOT_SPREAD} (missing required label)"
 SYSTEM_DEFAULTS = [{"topologyKey": key, "maxSkew": skew, "whenUnsatisfiable": "ScheduleAnyway"} for key, skew in ((HOSTNAME, 3), (ZONE, 5))]

@@ -20,9 +20,14 @@ from .node_distance import distances
 from .node_filters import INVALID, first_reason
 from .schedule_one import ScheduleResult, insufficient
 
-MAX_CLASSES, MAX_RESOURCES, FEW_FEASIBLE = 128, 32, 8
-FITS, NO_NODE, RESOLVABLE, SHORT = 0, INVALID << 1, INVALID << 2, INVALID << 3
-"""A node's status is its failures of `node_filters`, or else has a bit from SHORT upwards for each resource that it lacks"""
+MAX_CLASSES = 128
+MAX_RESOURCES = 32
+FEW_FEASIBLE = 8
+# A node's status is its failures of `node_filters`, or else has a bit from SHORT upwards for each resource that it lacks
+FITS = 0
+NO_NODE = INVALID << 1
+RESOLVABLE = INVALID << 2
+SHORT = INVALID << 3
 
 
 class NodeStatuses:

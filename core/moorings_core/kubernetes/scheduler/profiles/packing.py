@@ -16,8 +16,10 @@ from moorings_core.kubernetes.scheduler.state.node_array_types import Integers
 from .profile import DEFAULT_PROFILE, DEFAULT_WEIGHTS
 from .scoring_strategies import ResourceUsage
 
-FULLNESS, STRANDING = 40, 30
-"""Points for a full node; and what a pod gains or loses by narrowing or widening the gap by LARGE_GAP or more"""
+# Points for a full node; and what a pod gains or loses by narrowing or widening the gap by LARGE_GAP or more
+FULLNESS = 40
+STRANDING = 30
+
 LARGE_GAP = 0.25
 
 

@@ -15,7 +15,8 @@ from moorings_core.ports.objects import Object
 
 from .node_array_types import Booleans, Integers
 
-MIN_BYTES, MAX_BYTES_PER_IMAGE = 23 << 20, 1000 << 20
+MIN_BYTES = 23 << 20
+MAX_BYTES_PER_IMAGE = 1000 << 20
 MAX_SIZE = 1 << 40
 
 

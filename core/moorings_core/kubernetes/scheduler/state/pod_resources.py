@@ -16,11 +16,16 @@ from moorings_core.base.component_helpers.sidecars import is_sidecar
 from moorings_core.base.values.quantity import to_int, to_milli
 from moorings_core.ports.objects import Object
 
-CPU, MEMORY, STORAGE, PODS = "cpu", "memory", "ephemeral-storage", "pods"
+CPU = "cpu"
+MEMORY = "memory"
+STORAGE = "ephemeral-storage"
+PODS = "pods"
 MAX_AMOUNT = 1 << 53
 """The upper limit of any amount, 8 PiB: a thousand pods with so much each still add up in 64 bits"""
-ASSUMED_CPU, ASSUMED_MEMORY = 100, 200 << 20
-"""The requests that scores assume for a container without any: 100m and 200Mi, as upstream."""
+# The requests that scores assume for a container without any: 100m and 200Mi, as upstream.
+ASSUMED_CPU = 100
+ASSUMED_MEMORY = 200 << 20
+
 MAX_CACHED_REQUESTS = 32
 
 Amounts = dict[str, int]

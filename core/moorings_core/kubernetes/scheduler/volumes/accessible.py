@@ -20,8 +20,11 @@ from moorings_core.kubernetes.scheduler.state.node_domains import Domains
 from moorings_core.kubernetes.scheduler.state.node_info import NodeInfoTable
 from moorings_core.ports.objects import Object
 
-NAME, MAX_COMBINATIONS, KEPT_TABLES = "", 256, 8
-"""The key that stands for a node's name; of several requirements' values; tables that stay when empty, as the next object needs them"""
+# The key that stands for a node's name; of several requirements' values; tables that stay when empty, as the next object needs them
+NAME = ""
+MAX_COMBINATIONS = 256
+KEPT_TABLES = 8
+
 Order = tuple[int, str]
 
 

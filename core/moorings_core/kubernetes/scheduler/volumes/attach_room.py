@@ -16,7 +16,10 @@ from moorings_core.ports.objects import Key, Object, key_of
 from .node_volume_limits import NO_DRIVER, TOO_MANY, NodeView, Volumes, filter_node, must_be_there, sources_of, volumes_on
 from .volume_binding import VolumeView
 
-NOT_INSTALLED, UNLIMITED, HAS_ROOM, FULL = range(4)
+NOT_INSTALLED = 0
+UNLIMITED = 1
+HAS_ROOM = 2
+FULL = 3
 MAX_COLUMNS = 64
 Need = tuple[str, int, bool]
 """(driver, number of volumes, whether the driver must be installed)"""

@@ -16,7 +16,8 @@ from moorings_core.base import problems
 from moorings_core.base.log import get_logger
 
 log = get_logger(__name__)
-PERIOD, PROBE_SECONDS = 0.5, 1.0
+PERIOD = 0.5
+PROBE_SECONDS = 1.0
 ABORT_AFTER = 2
 """Failed checks in a row after which a member's calls are cancelled; after one it only gets no new ones"""
 REPORT_AFTER = 30

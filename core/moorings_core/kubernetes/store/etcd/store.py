@@ -38,10 +38,15 @@ from .revisions import RevisionMapping
 from .transactions import commit_of
 from .watch import EtcdWatch, key_range, progress_key
 
-PAGE_FIRST, PAGE_MOST, PAGE_BYTES = 1000, 5000, 8 << 20
-"""Records asked for at a time: as many as make a message of some MB, which holds up the event loop for milliseconds only"""
-PROGRESS_AFTER, PROGRESS_AGAIN = 0.02, 1.0
-"""Seconds that the watch may lag behind a revision before progress is requested, and the longest pause between requests"""
+# Records asked for at a time: as many as make a message of some MB, which holds up the event loop for milliseconds only
+PAGE_FIRST = 1000
+PAGE_MOST = 5000
+PAGE_BYTES = 8 << 20
+
+# Seconds that the watch may lag behind a revision before progress is requested, and the longest pause between requests
+PROGRESS_AFTER = 0.02
+PROGRESS_AGAIN = 1.0
+
 log = get_logger(__name__)
 
 

@@ -20,7 +20,8 @@ from .revisions import RevisionMapping
 from .versions import answers_reliably
 
 log = get_logger(__name__)
-PAUSE, LONGEST_PAUSE = 0.05, 2.0
+PAUSE = 0.05
+LONGEST_PAUSE = 2.0
 OPEN_SECONDS = 10.0
 
 

@@ -14,8 +14,13 @@ from moorings_core.volumes.volume_backups import repository_key
 from .state import TaskState
 
 OF_SET = "backup set"
-PLANNING, READYING, PAUSING, CUTTING, RESUMING = "Planning", "Readying", "Pausing", "Cutting", "Resuming"
-COPYING, CAPTURED = "Copying", "Captured"
+PLANNING = "Planning"
+READYING = "Readying"
+PAUSING = "Pausing"
+CUTTING = "Cutting"
+RESUMING = "Resuming"
+COPYING = "Copying"
+CAPTURED = "Captured"
 PAUSED_STEPS = (PAUSING, CUTTING, RESUMING)
 
 

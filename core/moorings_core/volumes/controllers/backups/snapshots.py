@@ -29,8 +29,10 @@ from .state import TaskState, is_bound
 RESOURCES = (VOLUME_SNAPSHOTS, VOLUME_SNAPSHOT_CLASSES, VOLUME_SNAPSHOT_CONTENTS, VOLUME_GROUP_SNAPSHOTS, VOLUME_GROUP_SNAPSHOT_CLASSES)
 CLAIM_UID = "storage.moorings.dev/claim-uid"
 """Label of a claim, because a VolumeGroupSnapshot selects only by labels. Its value never changes, so it can stay"""
-UNANSWERED_SECONDS, ERROR_SECONDS, PAUSED_SECONDS = 15.0, 60.0, 5.0
-"""How long a snapshot may have no status, how long an error, since clouds limit their rate, and either while pods are paused"""
+# How long a snapshot may have no status, how long an error, since clouds limit their rate, and either while pods are paused
+UNANSWERED_SECONDS = 15.0
+ERROR_SECONDS = 60.0
+PAUSED_SECONDS = 5.0
 
 
 def are_watched(view: View) -> bool:

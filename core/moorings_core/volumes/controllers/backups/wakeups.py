@@ -15,7 +15,8 @@ from moorings_core.volumes.volume_backups import PENDING, is_finished, repositor
 
 from .sets import OF_SET, set_key
 
-UNFINISHED, SERIES = "unfinished tasks of repository", "finished backups of claim"
+UNFINISHED = "unfinished tasks of repository"
+SERIES = "finished backups of claim"
 CLAIM = resources.PERSISTENT_VOLUME_CLAIMS.kind
 
 

@@ -25,7 +25,8 @@ from .objects import SNAPSHOT
 from .start import FINALIZER, is_over
 from .state import NEW, MoveState
 
-OF_CLAIM, AFTER = "claim", "after"
+OF_CLAIM = "claim"
+AFTER = "after"
 GONE_SECONDS = 60.0
 """How long after the switch a claim without pods is expected to get new ones"""
 

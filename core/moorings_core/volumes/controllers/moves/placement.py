@@ -31,7 +31,8 @@ from moorings_core.volumes.volume_moves import READ_ON
 
 from .preflight import Refused, Wanted, check_access_modes, check_pods, driver_of, is_ephemeral, source_of, wanted_volume
 
-ZONE, BY_CLASS = "topology.kubernetes.io/zone", "class of move"
+ZONE = "topology.kubernetes.io/zone"
+BY_CLASS = "class of move"
 
 
 class MovePlan(NamedTuple):

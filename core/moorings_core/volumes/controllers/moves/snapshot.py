@@ -23,7 +23,8 @@ from .state import MoveState
 
 PATIENCE_SECONDS = 600.0
 """Clouds take minutes for the first snapshot of a large disk"""
-UNANSWERED_SECONDS, LOOK_SECONDS = 15.0, 0.2
+UNANSWERED_SECONDS = 15.0
+LOOK_SECONDS = 0.2
 
 
 def prepare(state: MoveState, source: Object) -> Result:

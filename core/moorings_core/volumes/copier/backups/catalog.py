@@ -18,8 +18,10 @@ FORMAT = "moorings-volume=1"
 """The tag of every backup, with the version of this format"""
 DRAFT = "moorings-draft=1"
 """The tag of a round that only uploads data ahead of a pause"""
-SEAL, DAMAGE = "moorings-seal=1", "moorings-damage=1"
-"""The tags of notes. That on damage with the highest `serial` names the snapshots that lack data"""
+# The tags of notes. That on damage with the highest `serial` names the snapshots that lack data
+SEAL = "moorings-seal=1"
+DAMAGE = "moorings-damage=1"
+
 MEMBER = "member="
 DEVICE_FILE = "volume"
 ACCESS_MODES = ("ReadWriteOnce", "ReadWriteOncePod", "ReadWriteMany", "ReadOnlyMany")

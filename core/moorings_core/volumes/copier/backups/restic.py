@@ -45,7 +45,8 @@ CAUSES = (
 )
 QUOTED_URL = re.compile(r'"https?://[^"]*"')
 """It has the user's names of host, bucket and prefix, which may contain any of the words above"""
-RETRY, RECOVERED = "returned error, retrying after", "operation successful after"
+RETRY = "returned error, retrying after"
+RECOVERED = "operation successful after"
 OUTAGE_SECONDS = 180.0
 PARTLY_DONE = 3
 """The exit code when some files could not be read, or some snapshots not be deleted"""

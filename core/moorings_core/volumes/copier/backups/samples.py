@@ -14,7 +14,9 @@ from . import catalog, sandbox
 from .restic import Call
 from .session import Session
 
-FILES, SEARCHES, MAX_DEPTH = 5, 50, 32
+FILES = 5
+SEARCHES = 50
+MAX_DEPTH = 32
 COMPARED_BYTES = 16 << 20
 """Of each file. They are read while pods are paused"""
 Names = tuple[str, ...]

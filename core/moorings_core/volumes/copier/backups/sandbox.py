@@ -20,7 +20,10 @@ from moorings_core.kernel.parent_death_signal import tied
 
 from .job import JobFailed
 
-DATA, REPOSITORY, CACHE, AUTHORITY = "/data", "/repository", "/cache", "/etc/authority.pem"
+DATA = "/data"
+REPOSITORY = "/repository"
+CACHE = "/cache"
+AUTHORITY = "/etc/authority.pem"
 LIBRARIES = ("/lib", "/lib64", "/usr/lib", "/usr/lib64")
 RESOLVER_FILES = ("/etc/resolv.conf", "/etc/hosts")
 CA_BUNDLES = ("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt")

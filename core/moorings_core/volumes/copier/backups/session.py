@@ -25,8 +25,10 @@ from .restic import Call
 
 Report = Callable[[Object], None]
 """Takes fields of status.mover"""
-OPEN_SECONDS, OPEN_OUTAGE_SECONDS = 120.0, 8.0
-NOT_FOUND, LOCKED = 10, 11
+OPEN_SECONDS = 120.0
+OPEN_OUTAGE_SECONDS = 8.0
+NOT_FOUND = 10
+LOCKED = 11
 LOCK_RETRY_SECONDS = 10
 BACKUP_LOCK_SECONDS = 2400.0
 """Longer than the 30 minutes after which the lock of a dead node is stale"""

@@ -12,7 +12,8 @@ from .formatting import containers, counted, quoted, setters
 Finding = tuple[str, str] | None
 Check = Callable[[Object, Object], Finding]
 APPARMOR = "container.apparmor.security.beta.kubernetes.io/"
-SECCOMP_POD, SECCOMP = "seccomp.security.alpha.kubernetes.io/pod", "container.seccomp.security.alpha.kubernetes.io/"
+SECCOMP_POD = "seccomp.security.alpha.kubernetes.io/pod"
+SECCOMP = "container.seccomp.security.alpha.kubernetes.io/"
 NOTED = (APPARMOR, SECCOMP_POD, SECCOMP)
 SUSPICIOUS = frozenset({"securityContext", "livenessProbe", "readinessProbe", "startupProbe", "lifecycle"})
 CAPABILITIES = frozenset(

@@ -43,7 +43,9 @@ BASELINE = (
     Versions("sysctls", [(minor, baseline.sysctls(minor)) for minor in (0, 27, 29, 32, 37)]),
     Versions("windowsHostProcess", [(0, baseline.host_process)]),
 )
-_ESCALATION, _CAPABILITIES, _SECCOMP = restricted.privilege_escalation, restricted.capabilities, restricted.seccomp
+_ESCALATION = restricted.privilege_escalation
+_CAPABILITIES = restricted.capabilities
+_SECCOMP = restricted.seccomp
 RESTRICTED = (
     Versions("allowPrivilegeEscalation", [(8, _ESCALATION), (25, on_linux(_ESCALATION))]),
     Versions("capabilities_restricted", [(22, _CAPABILITIES), (25, on_linux(_CAPABILITIES))], "capabilities_baseline"),

@@ -18,7 +18,9 @@ from .environment import Environment, Invocation
 from .expressions import CompiledExpression, CompiledPolicyCache, Evaluation, compile_rule
 
 CODES = {"Forbidden": 403, "Unauthorized": 401, "RequestEntityTooLarge": 413, "Invalid": 422}
-MAX_MESSAGE_BYTES, MAX_ANNOTATION_BYTES, MAX_AUDITED_FAILURES = 5 << 10, 10 << 10, 50
+MAX_MESSAGE_BYTES = 5 << 10
+MAX_ANNOTATION_BYTES = 10 << 10
+MAX_AUDITED_FAILURES = 50
 FAILURES = "validation.policy.admission.k8s.io/validation_failure"
 
 

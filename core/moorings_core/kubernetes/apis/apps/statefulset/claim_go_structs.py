@@ -10,7 +10,8 @@ from typing import Any
 
 from moorings_core.ports.objects import Object
 
-_TEXT, _NONE = "", None
+_TEXT = ""
+_NONE = None
 _REFERENCE: Mapping[str, Any] = {"apiGroup": _NONE, "kind": _TEXT, "name": _TEXT}
 _TIMES: Mapping[str, Any] = {"lastProbeTime": _NONE, "lastTransitionTime": _NONE, "reason": _TEXT, "message": _TEXT}
 _FIELDS: Mapping[str, Mapping[str, Any]] = {

@@ -17,8 +17,10 @@ from moorings_core.kubernetes.apis.core.pod.validation.resource_requirements imp
 from moorings_core.ports.objects import Object
 
 SPEC = Path("spec")
-MAX_WINDOW_SECONDS, MAX_PERIOD_SECONDS = 3600, 1800
-SELECTIONS, POLICIES = ("Disabled", "Max", "Min"), ("Percent", "Pods")
+MAX_WINDOW_SECONDS = 3600
+MAX_PERIOD_SECONDS = 1800
+SELECTIONS = ("Disabled", "Max", "Min")
+POLICIES = ("Percent", "Pods")
 SOURCES = ("ContainerResource", "External", "Object", "Pods", "Resource")
 TARGETS = ("Utilization", "Value", "AverageValue")
 WHOLE = "must populate information for the given metric source"

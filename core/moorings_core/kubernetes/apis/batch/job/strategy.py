@@ -17,7 +17,8 @@ from moorings_core.kubernetes.apis.core.workload import is_changed, warnings_abo
 from moorings_core.kubernetes.apis.strategy import Strategy
 from moorings_core.ports.objects import Object
 
-MANY_COMPLETIONS, MANY_AT_ONCE = 100_000, 10_000
+MANY_COMPLETIONS = 100_000
+MANY_AT_ONCE = 10_000
 
 
 MANY_INDEXES = (

@@ -19,7 +19,8 @@ from moorings_core.kubernetes.apis.strategy import Strategy
 from moorings_core.ports.objects import Object
 
 ANNOTATIONS = Path("metadata.annotations")
-CLASS, OPTIONS = "volume.beta.kubernetes.io/storage-class", "volume.beta.kubernetes.io/mount-options"
+CLASS = "volume.beta.kubernetes.io/storage-class"
+OPTIONS = "volume.beta.kubernetes.io/mount-options"
 _CLASS_WORDS = 'deprecated since v1.8; use "storageClassName" attribute instead'
 
 

@@ -7,7 +7,8 @@ from __future__ import annotations
 
 from moorings_core.ports.objects import Object
 
-OLD, NEW = "dataSource", "dataSourceRef"
+OLD = "dataSource"
+NEW = "dataSourceRef"
 BY_OLD_CLIENTS = (("", "PersistentVolumeClaim"), ("snapshot.storage.k8s.io", "VolumeSnapshot"))
 
 

@@ -17,7 +17,8 @@ from moorings_core.kubernetes.apis.core.persistentvolumeclaim.validation import 
 from moorings_core.kubernetes.apis.strategy import Strategy
 from moorings_core.ports.objects import Object
 
-SPEC, ANNOTATIONS = Path("spec"), Path("metadata.annotations")
+SPEC = Path("spec")
+ANNOTATIONS = Path("metadata.annotations")
 CLASS = "volume.beta.kubernetes.io/storage-class"
 _CLASS_WORDS = 'deprecated since v1.8; use "storageClassName" attribute instead'
 

@@ -56,4 +56,5 @@ def _by_first(paths: Iterable[str]) -> Firsts:
     return [(path.partition(".")[0], path) for path in paths]
 
 
-_POD, _CONTAINER = _by_first(POD), _by_first(CONTAINER)
+_POD = _by_first(POD)
+_CONTAINER = _by_first(CONTAINER)

@@ -9,7 +9,8 @@ from moorings_core.kubernetes.apis.core.pod import pod_level_resources
 from moorings_core.ports.objects import Object
 
 KINDS = ("podAffinity", "podAntiAffinity")
-HARD, SOFT = "requiredDuringSchedulingIgnoredDuringExecution", "preferredDuringSchedulingIgnoredDuringExecution"
+HARD = "requiredDuringSchedulingIgnoredDuringExecution"
+SOFT = "preferredDuringSchedulingIgnoredDuringExecution"
 KEYS = {"matchLabelKeys": "In", "mismatchLabelKeys": "NotIn"}
 """Lists of labels whose values the pod itself has, with how others are to compare"""
 

@@ -12,7 +12,9 @@ from moorings_core.ports.objects import Object
 
 FAMILIES = ("IPv4", "IPv6")
 FAMILY_POLICIES = ("PreferDualStack", "RequireDualStack", "SingleStack")
-ADDRESSES, KINDS, POLICY = Path("spec.clusterIPs"), Path("spec.ipFamilies"), Path("spec.ipFamilyPolicy")
+ADDRESSES = Path("spec.clusterIPs")
+KINDS = Path("spec.ipFamilies")
+POLICY = Path("spec.ipFamilyPolicy")
 ONCE = "may not change once set"
 
 

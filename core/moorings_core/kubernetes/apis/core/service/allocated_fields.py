@@ -13,7 +13,9 @@ from moorings_core.kubernetes.apis.core.service.address_validation import ADDRES
 from moorings_core.kubernetes.apis.core.service.validation import is_reachable_from_outside, needs_health_check
 from moorings_core.ports.objects import Object
 
-SINGLE, PREFER, REQUIRE = "SingleStack", "PreferDualStack", "RequireDualStack"
+SINGLE = "SingleStack"
+PREFER = "PreferDualStack"
+REQUIRE = "RequireDualStack"
 OTHER = {"IPv4": "IPv6", "IPv6": "IPv4"}
 
 

@@ -11,7 +11,8 @@ from moorings_core.ports.objects import Object
 
 SPEC = Path("spec")
 STATUS = Path("status")
-HINTS, TOPOLOGY = "service.kubernetes.io/topology-aware-hints", "service.kubernetes.io/topology-mode"
+HINTS = "service.kubernetes.io/topology-aware-hints"
+TOPOLOGY = "service.kubernetes.io/topology-mode"
 
 
 def warnings_on_write(new: Object, old: Object | None) -> list[str]:

@@ -21,7 +21,12 @@ from moorings_core.ports.objects import Object
 
 STATUS = Path("status")
 ALLOCATION = STATUS / "allocation"
-MAX_RESULTS, MAX_CONFIG, MAX_CONSUMERS, MAX_CONDITIONS, MAX_IPS, MAX_DATA_BYTES = 32, 64, 256, 8, 16, 10 * 1024
+MAX_RESULTS = 32
+MAX_CONFIG = 64
+MAX_CONSUMERS = 256
+MAX_CONDITIONS = 8
+MAX_IPS = 16
+MAX_DATA_BYTES = 10 * 1024
 SOURCES = ("FromClaim", "FromClass")
 UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 NO_UUID = "must be a lowercase UUID in 8-4-4-4-12 format"

@@ -14,8 +14,11 @@ from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.resource import devices
 from moorings_core.ports.objects import Object
 
-GROUP, SPEC = "resource.k8s.io", Path("spec")
-MAX_REQUESTS, MAX_CONSTRAINTS, MAX_ALTERNATIVES = 32, 32, 8
+GROUP = "resource.k8s.io"
+SPEC = Path("spec")
+MAX_REQUESTS = 32
+MAX_CONSTRAINTS = 32
+MAX_ALTERNATIVES = 8
 MODES = ("All", "ExactCount")
 ONE_OF = "exactly one of `exactly` or `firstAvailable` is required"
 NO_REQUEST = "must be the name of a request in the claim or the name of a request and a subrequest separated by '/'"

@@ -18,11 +18,17 @@ from moorings_core.base.values.quantity import parse, render
 from moorings_core.kubernetes.apis.resource import devices
 from moorings_core.ports.objects import Object
 
-GROUP, SPEC = "resource.k8s.io", Path("spec")
+GROUP = "resource.k8s.io"
+SPEC = Path("spec")
 MAX_INT64 = (1 << 63) - 1
-MAX_DEVICES, MAX_ADVANCED_DEVICES = 128, 64
-MAX_ATTRIBUTE_VALUES, MAX_TAINTS = 48, 16
-MAX_COUNTER_SETS, MAX_COUNTERS, MAX_CONSUMED_COUNTERS, MAX_OPTIONS = 8, 32, 2, 10
+MAX_DEVICES = 128
+MAX_ADVANCED_DEVICES = 64
+MAX_ATTRIBUTE_VALUES = 48
+MAX_TAINTS = 16
+MAX_COUNTER_SETS = 8
+MAX_COUNTERS = 32
+MAX_CONSUMED_COUNTERS = 2
+MAX_OPTIONS = 10
 ONE_PLACE = "exactly one of `nodeName`, `nodeSelector`, `allNodes`, `perDeviceNodeSelection` is required"
 ONE_PLACE_EACH = (
     "exactly one of `nodeName`, `nodeSelector`, or `allNodes` is required when `perDeviceNodeSelection` is set to true in the "

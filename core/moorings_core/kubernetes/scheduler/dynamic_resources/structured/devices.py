@@ -13,7 +13,8 @@ from .selectors import Selector, Verdict
 from .steps import Steps
 
 BLOCKING_EFFECTS = ("NoSchedule", "NoExecute")
-MAX_VERDICTS, LOOKUP_STEPS = 80, 4
+MAX_VERDICTS = 80
+LOOKUP_STEPS = 4
 Counters = dict[tuple[str, str], int]
 """Amounts by counter set and counter"""
 

@@ -12,7 +12,8 @@ from moorings_core.ports.objects import Object
 
 from .devices import Counters, Device, PoolID, counters_of, reaches
 
-INCOMPLETE, INVALID = "being updated", "invalid"
+INCOMPLETE = "being updated"
+INVALID = "invalid"
 
 
 @dataclass(frozen=True, slots=True, eq=False)

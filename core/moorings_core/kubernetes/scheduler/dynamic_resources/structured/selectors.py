@@ -17,11 +17,15 @@ from moorings_core.ports.objects import Object
 
 from .steps import Steps
 
-MAX_SELECTORS, MAX_VERDICTS = 128, 256
-"""Selectors that are kept, and verdicts of each"""
+# Selectors that are kept, and verdicts of each
+MAX_SELECTORS = 128
+MAX_VERDICTS = 256
+
 MAX_UNKNOWN_DOMAINS = 32
-EVALUATION_STEPS, LONG_STEPS = 50, 5_000
-"""What an evaluation counts as; what must be left for one that compiles or loops, which keeps it off the event loop"""
+# What an evaluation counts as; what must be left for one that compiles or loops, which keeps it off the event loop
+EVALUATION_STEPS = 50
+LONG_STEPS = 5_000
+
 NO_SUCH_KEY = "no such key: "
 HINT = ". consider using CEL optional chaining (.? followed by orValue()) or guarding the check with has() for optional fields"
 _LOOP = re.compile(r"\.\s*(all|exists\w*|map|filter|transform\w+|sortBy|range)\s*\(")

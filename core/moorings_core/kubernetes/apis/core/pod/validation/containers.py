@@ -32,8 +32,10 @@ from moorings_core.ports.objects import Object
 PULL_POLICIES = ("Always", "IfNotPresent", "Never")
 MESSAGES = ("File", "FallbackToLogsOnError")
 RESTARTS = ("Always", "Never", "OnFailure")
-MAX_RESTART_RULES, MAX_EXIT_CODES = 20, 255
-ACTIONS, OPERATORS = ("Restart", "RestartAllContainers"), ("In", "NotIn")
+MAX_RESTART_RULES = 20
+MAX_EXIT_CODES = 255
+ACTIONS = ("Restart", "RestartAllContainers")
+OPERATORS = ("In", "NotIn")
 NOT_EPHEMERAL = (
     "ports", "resources", "resizePolicy", "restartPolicy", "restartPolicyRules", "livenessProbe", "readinessProbe", "startupProbe",
     "lifecycle",

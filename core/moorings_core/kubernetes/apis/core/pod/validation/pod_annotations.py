@@ -12,7 +12,8 @@ from moorings_core.base.scheme.field_errors import FieldError, Path, forbidden, 
 from moorings_core.kubernetes.apis.core.pod.validation.security_contexts import descending
 from moorings_core.ports.objects import Object
 
-MIRROR, COST = "kubernetes.io/config.mirror", "controller.kubernetes.io/pod-deletion-cost"
+MIRROR = "kubernetes.io/config.mirror"
+COST = "controller.kubernetes.io/pod-deletion-cost"
 INT32 = range(-(2**31), 2**31)
 LOCAL = "localhost/"
 DEFAULTS = ("runtime/default", "docker/default")

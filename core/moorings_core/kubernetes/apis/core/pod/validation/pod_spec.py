@@ -28,7 +28,9 @@ PREEMPTION = ("PreemptLowerPriority", "Never")
 POINTERS = ("hostnameOverride", "runtimeClassName")
 """Names that may be absent, and not empty"""
 MAX_INT32 = 2147483647
-MAX_NAMESERVERS, MAX_SEARCH_PATHS, MAX_SEARCH_LENGTH = 3, 32, 2048
+MAX_NAMESERVERS = 3
+MAX_SEARCH_PATHS = 32
+MAX_SEARCH_LENGTH = 2048
 UNDERSCORED_WORDS = (
     "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '_', '-' or '.', and must start and end with "
     "an alphanumeric character (e.g. 'example.com', regex used for validation is "

@@ -15,8 +15,10 @@ from moorings_core.ports.objects import Object
 
 STATUS = Path("status")
 OWN_CONDITIONS = ("PodScheduled", "Ready", "Initialized")
-HEALTH, HEALTH_WORDS_MOST = ("Healthy", "Unhealthy", "Unknown"), 1024
-MAX_INT32, MAX_UINT32 = 2147483647, 4294967295
+HEALTH = ("Healthy", "Unhealthy", "Unknown")
+HEALTH_WORDS_MOST = 1024
+MAX_INT32 = 2147483647
+MAX_UINT32 = 4294967295
 ONE_EACH = "may specify no more than one IP for each IP family"
 NO_CLAIM = (
     "must match one of the container's resource claims as 'claim:<claimName>/<requestName>' when container.resources.claims[*].request "

@@ -14,12 +14,15 @@ from moorings_core.base.values import names
 from moorings_core.ports.objects import Object
 
 MAX_SPEC_KIB = 64
-MAX_DOMAIN_LENGTH, MAX_USER_LENGTH = 256, 104
+MAX_DOMAIN_LENGTH = 256
+MAX_USER_LENGTH = 104
 NET_BIOS = re.compile(r'[^\\/:*?"<>|.][^\\/:*?"<>|]{0,14}')
 _LABEL = "[a-zA-Z0-9](?:[a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?"
 DOMAIN = re.compile(rf"{_LABEL}(?:\.{_LABEL})*")
-CONTROLS, USER_CHARACTERS = re.compile(r"[\x00-\x1f\x7f]"), re.compile(r'["/\\:;|=,+*?<>@\[\]]')
-NOT_ON_WINDOWS, NOT_ON_LINUX = "cannot be set for a windows pod", "windows options cannot be set for a linux pod"
+CONTROLS = re.compile(r"[\x00-\x1f\x7f]")
+USER_CHARACTERS = re.compile(r'["/\\:;|=,+*?<>@\[\]]')
+NOT_ON_WINDOWS = "cannot be set for a windows pod"
+NOT_ON_LINUX = "windows options cannot be set for a linux pod"
 OF_PODS = (
     "appArmorProfile", "seLinuxOptions", "seccompProfile", "fsGroup", "fsGroupChangePolicy", "sysctls", "runAsUser", "runAsGroup",
     "supplementalGroups", "supplementalGroupsPolicy", "seLinuxChangePolicy",

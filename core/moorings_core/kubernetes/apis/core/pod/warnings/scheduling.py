@@ -10,7 +10,8 @@ from moorings_core.base.scheme.warnings.node_labels import DEPRECATED, expressio
 from moorings_core.base.values import names
 from moorings_core.ports.objects import Object
 
-REQUIRED, PREFERRED = "requiredDuringSchedulingIgnoredDuringExecution", "preferredDuringSchedulingIgnoredDuringExecution"
+REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
+PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
 NOTHING = "a null labelSelector results in matching no pod"
 
 
