@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of, spec_of
 
 LABEL = "node.kubernetes.io/exclude-from-external-load-balancers"
 TO_BE_DELETED = "ToBeDeletedByClusterAutoscaler"
@@ -12,5 +12,5 @@ FALSE = ("0", "f", "F", "false", "FALSE", "False")
 
 def is_excluded(node: Object) -> bool:
     """Whether a label keeps a node out of load balancers, or the cluster autoscaler is about to delete it."""
-    excluded = (node["metadata"].get("labels") or {}).get(LABEL, "false") not in FALSE
-    return excluded or any(taint["key"] == TO_BE_DELETED for taint in (node.get("spec") or {}).get("taints") or ())
+    excluded = labels_of(node).get(LABEL, "false") not in FALSE
+    return excluded or any(taint["key"] == TO_BE_DELETED for taint in spec_of(node).get("taints") or ())

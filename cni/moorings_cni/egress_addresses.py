@@ -16,7 +16,7 @@ from moorings_core.base.component_helpers.egress_addresses import EgressRequest,
 from moorings_core.client.events import EventType
 from moorings_core.ports.network import EGRESS_ADDRESSES, EGRESS_HELD, Peer
 from moorings_core.ports.node import FOLLOWS_SWAPS
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 ANNOTATION = EGRESS_ADDRESSES
 
@@ -60,7 +60,7 @@ def find_gateways(own: Peer, on_interfaces: Iterable[str], peers: Iterable[Peer]
 
 def has_earlier_agent(node: Object | None) -> bool:
     """Whether a Node's agent neither publishes its egress addresses nor serves as a gateway."""
-    status = (node or {}).get("status") or {}
+    status = status_of(node or {})
     is_agent = "+moorings" in (status.get("nodeInfo") or {}).get("kubeletVersion", "")
     return is_agent and FOLLOWS_SWAPS not in (status.get("declaredFeatures") or ())  # one release brought both
 

@@ -20,7 +20,7 @@ from moorings_core.network.peers import PeerView, facts, resolve_peers
 from moorings_core.ports.errors import ApiError, NotFound, reason_of
 from moorings_core.ports.network import EGRESS_HELD, EGRESS_LEASE, Attachment, AttachmentKey, NetworkError, Peer
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, name_of, resource_version_of
 
 from . import egress_tunnel, stale_flows
 from .egress_addresses import Notice, find_gateways, has_earlier_agent
@@ -124,7 +124,7 @@ class EgressController:
             self._namespace_changed(None, namespace)
 
     def _namespace_changed(self, old: Object | None, new: Object | None) -> None:
-        name = (new or old or {})["metadata"]["name"]
+        name = name_of(new or old or {})
         known = self._annotated.get(name)
         if new and _version(new) < _version(known) and _version(new) > _version(old):
             return  # `_refresh` was ahead of the watch
@@ -207,7 +207,7 @@ class EgressController:
             self._record_events(time.monotonic())
             mine = self._nodes.get(self._context.name)
             held = ",".join(self._on_interfaces)
-            if mine and self._namespaces.has_synced and (mine["metadata"].get("annotations") or {}).get(EGRESS_HELD, "") != held:
+            if mine and self._namespaces.has_synced and annotations_of(mine).get(EGRESS_HELD, "") != held:
                 try:
                     await self._context.client.patch(
                         NODES, self._context.name, "", {"metadata": {"annotations": {EGRESS_HELD: held or None}}}
@@ -230,7 +230,7 @@ def _report_problem(error: Exception) -> None:
 
 
 def _version(namespace: Object | None) -> int:
-    return int(namespace["metadata"]["resourceVersion"] or 0) if namespace else 0
+    return int(resource_version_of(namespace) or 0) if namespace else 0
 
 
 def _own_addresses() -> set[str]:

@@ -22,7 +22,7 @@ from moorings_core.client.resources import CONFIG_MAPS, NODES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, NotFound
 from moorings_core.ports.network import CLAIMS, RANGES, NetworkError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 
 from .ipam import Block, Ipam
 
@@ -118,7 +118,7 @@ class NodeBlocks:
 
     async def keep(self, node: Object, ipam: Ipam) -> None:
         """Claim the blocks that are needed, release the others, and annotate the Node. Raises NetworkError and ApiError."""
-        announced = parse((node["metadata"].get("annotations") or {}).get(RANGES) or "")
+        announced = parse(annotations_of(node).get(RANGES) or "")
         needs, back = needs_block(ipam, self._pool.size)
         if needs or not self._verified or announced != list(ipam.blocks):
             await self._claim(ipam, needs)

@@ -11,7 +11,7 @@ from typing import Literal, NotRequired, TypedDict
 import orjson
 
 from moorings_core.base.release import FORMATS, require_format
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 HTTP = "ingress:80"
 HTTPS = "ingress:443"
@@ -192,7 +192,7 @@ def serialize(fragment: Fragment) -> bytes:
 def decode(secret: Object) -> Fragment:
     """Return the fragment in a Secret. Raises UnknownFormat."""
     stored = orjson.loads(base64.b64decode(secret["data"][KEY]))
-    require_format("gateway", stored.pop("format", None), f"the Secret {secret['metadata']['name']}")
+    require_format("gateway", stored.pop("format", None), f"the Secret {name_of(secret)}")
     shared = stored.pop("sharedActions", ())
     for rule in stored.get("rules", ()):
         if "sharedActions" in rule:

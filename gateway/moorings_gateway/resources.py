@@ -1,7 +1,7 @@
 """The resources of Ingress and the Gateway API, and the names of moorings' own labels and annotations."""
 
 from moorings_core.ports.gateway import SERVED_PORTS
-from moorings_core.ports.objects import Object, Resource, condition_status
+from moorings_core.ports.objects import Object, Resource, annotations_of, condition_status
 
 GROUP = "gateway.networking.k8s.io"
 GATEWAY_CLASSES = Resource(GROUP, "v1", "gatewayclasses", "GatewayClass", False)
@@ -21,7 +21,7 @@ FRAGMENT = f"{PREFIX}fragment"
 
 def served_ports(node: Object) -> set[int]:
     """Return the ports in a Node's annotation."""
-    ports = (node["metadata"].get("annotations") or {}).get(SERVED_PORTS, "").split(",")
+    ports = annotations_of(node).get(SERVED_PORTS, "").split(",")
     return {int(port) for port in ports if port.isdecimal() and len(port) <= 5}
 
 

@@ -14,7 +14,7 @@ from moorings_core.client.tracing.snapshot import Snapshot, read_cluster
 from moorings_core.client.tracing.tracers import Route, RouteTracer
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Forbidden
-from moorings_core.ports.objects import Key, key_of
+from moorings_core.ports.objects import Key, annotations_of, key_of
 
 from . import model
 from .cluster_state import read_table
@@ -35,7 +35,7 @@ class Routes:
 
     def __init__(self, table: RoutingTable, inventory: Inventory) -> None:
         self._table = table
-        self._services = [service for service in inventory.services.values() if OWNER in service["metadata"].get("annotations", ())]
+        self._services = [service for service in inventory.services.values() if OWNER in annotations_of(service)]
         self._served_ports = {port for node in inventory.nodes.values() if is_reachable(node) for port in served_ports(node)}
         self._endpoints = Endpoints()
         for piece in inventory.slices:

@@ -26,7 +26,7 @@ from moorings_core.kernel.namespaces import is_netns
 from moorings_core.kernel.rtnetlink import connect
 from moorings_core.kernel.rtnetlink.objects import SCOPE_UNIVERSE
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.objects import Object, labels_of, name_of
+from moorings_core.ports.objects import Object, labels_of, name_of, namespace_of, owner_references_of
 
 from . import name_grammar
 from .access import api_snapshot
@@ -161,13 +161,12 @@ def belongs(pod: Object, workload: Reference) -> bool:
     expected = (RESOURCES[workload.kind].kind, workload.name)
     if workload.kind == "deploy":
         expected = ("ReplicaSet", f"{workload.name}-{labels_of(pod).get('pod-template-hash')}")
-    return any((owner["kind"], owner["name"]) == expected for owner in pod["metadata"].get("ownerReferences", ()))
+    return any((owner["kind"], owner["name"]) == expected for owner in owner_references_of(pod))
 
 
 def _running(lab: Lab, objects: Iterable[Object]) -> list[Endpoint]:
     is_terminating = {
-        (pod["metadata"]["namespace"], pod["metadata"]["name"], pod["spec"].get("nodeName")): "deletionTimestamp" in pod["metadata"]
-        for pod in objects
+        (namespace_of(pod), name_of(pod), pod["spec"].get("nodeName")): "deletionTimestamp" in pod["metadata"] for pod in objects
     }
     names = {node for _, _, node in is_terminating}
     nodes = [device for device in devices(lab) if device.name in names]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from moorings_core.client.resources import PODS
-from moorings_core.ports.objects import Object, name_of
+from moorings_core.ports.objects import Object, annotations_of, name_of
 
 from . import endpoints, name_grammar
 from .access import api_objects, pod_reasons
@@ -42,7 +42,7 @@ def _default_container(lab: Lab, owner: Endpoint) -> str:
         return ""
     for each in pods:
         if name_of(each) == owner.name:
-            return str(each["metadata"].get("annotations", {}).get(DEFAULT_CONTAINER) or each["spec"]["containers"][0]["name"])
+            return str(annotations_of(each).get(DEFAULT_CONTAINER) or each["spec"]["containers"][0]["name"])
     return ""
 
 

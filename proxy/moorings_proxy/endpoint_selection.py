@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from moorings_core.base.addresses import parse_address
 from moorings_core.base.component_helpers.source_ranges import requested_ranges
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of, name_of, status_of
 from moorings_core.ports.proxy import PROBE_PROXY, PROXY_NAME, SKIPPED_BY, Endpoint, ServiceEntry, ServicePort
 
 from .source_ranges import source_ranges
@@ -79,7 +79,7 @@ def trim_service(service: Object, backend: str = "") -> Object:
         kept["metadata"]["creationTimestamp"] = metadata.get("creationTimestamp", "")
     if _is_ignored(metadata, backend):
         kept["metadata"]["labels"] = {PROXY_NAME: metadata["labels"].get(PROXY_NAME, PROBE_PROXY)}
-    ingress = ((service.get("status") or {}).get("loadBalancer") or {}).get("ingress")
+    ingress = (status_of(service).get("loadBalancer") or {}).get("ingress")
     return kept | ({"status": {"loadBalancer": {"ingress": ingress}}} if ingress else {})
 
 
@@ -124,10 +124,10 @@ def service_entry(service: Object, slices: Iterable[Object], place: NodeTopology
     """Return what a node serves for a Service, None when nothing: headless, ExternalName, or another proxy's."""
     spec = service["spec"]
     cluster_ips = tuple(spec.get("clusterIPs") or filter(None, [spec.get("clusterIP")]))
-    labels = service["metadata"].get("labels") or {}
+    labels = labels_of(service)
     if spec.get("type") == "ExternalName" or not cluster_ips or cluster_ips[0] == "None" or PROXY_NAME in labels:
         return None
-    slices = sorted(slices, key=lambda s: str(s["metadata"]["name"]))
+    slices = sorted(slices, key=lambda s: name_of(s))
     ports = tuple(_port(port, slices, place) for port in spec.get("ports") or ())
     balanced = _load_balancer_ips(service)
     affinity = spec.get("sessionAffinity") == "ClientIP"
@@ -167,7 +167,7 @@ def local_ready(slices: Iterable[Object], place: NodeTopology) -> set[str]:
 def _load_balancer_ips(service: Object) -> tuple[str, ...]:
     if service["spec"].get("type") != "LoadBalancer":
         return ()
-    ingress = ((service.get("status") or {}).get("loadBalancer") or {}).get("ingress") or ()
+    ingress = (status_of(service).get("loadBalancer") or {}).get("ingress") or ()
     return canonical(i["ip"] for i in ingress if i.get("ip") and i.get("ipMode", "VIP") == "VIP")
 
 

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections import Counter
 
 from moorings_core.base.addresses import parse_address
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 MAX_PER_NODE = 64
 
 
 def addresses_of(node: Object | None) -> set[str]:
     """Return a Node's valid InternalIPs and ExternalIPs."""
-    listed = ((node or {}).get("status") or {}).get("addresses") or ()
+    listed = status_of(node or {}).get("addresses") or ()
     texts = [str(entry.get("address")) for entry in listed if entry.get("type") in ("InternalIP", "ExternalIP")]
     return {str(address) for address in map(parse_address, texts[:MAX_PER_NODE]) if address}
 

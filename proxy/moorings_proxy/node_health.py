@@ -15,7 +15,7 @@ from functools import partial
 
 from moorings_core.base.http.pages import PLAIN, Page, listen
 from moorings_core.base.log import get_logger
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, is_deleting, spec_of
 from moorings_core.ports.proxy import HEALTH_PORT
 
 from .healthcheck import ProxyHealth
@@ -43,8 +43,8 @@ def health(proxy: ProxyHealth, node: Object | None, *, live: bool) -> tuple[int,
 
 
 def _is_eligible(node: Object) -> bool:
-    taints = (node.get("spec") or {}).get("taints") or ()
-    return not node["metadata"].get("deletionTimestamp") and not any(t["key"] == "ToBeDeletedByClusterAutoscaler" for t in taints)
+    taints = spec_of(node).get("taints") or ()
+    return not is_deleting(node) and not any(t["key"] == "ToBeDeletedByClusterAutoscaler" for t in taints)
 
 
 def _stamp(when: float) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from moorings_core.client.informer import Informer
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, name_of
 from moorings_core.ports.proxy import ServiceEntry
 
 from .endpoint_selection import NodeTopology, service_entry
@@ -50,8 +50,8 @@ class ServiceEntries:
         from .endpoint_index import EndpointIndex  # few clusters have such Services, and every agent runs this
 
         index = EndpointIndex(service, place)
-        for piece in sorted(slices, key=lambda piece: str(piece["metadata"]["name"])):
-            index.put(piece["metadata"]["name"], piece)
+        for piece in sorted(slices, key=lambda piece: name_of(piece)):
+            index.put(name_of(piece), piece)
         return self._from_index(name, service, index)
 
     def _from_index(self, name: Key, service: Object, index: EndpointIndex) -> ServiceEntry | None:

@@ -21,7 +21,7 @@ from moorings_core.kubernetes.controllers.framework import Controller
 from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import NotFound, first_cause
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, name_of
 
 from .client import UserClient, wait_for_definition
 
@@ -88,7 +88,7 @@ class InMemoryApi:
         namespace = metadata.get("namespace", "default") if kind.resource.namespaced else ""
         status = deep_copy(given.get("status"))
         made = await self.core.writer.create(kind, namespace, given, Context(ADMINISTRATOR, STRICT))
-        name = made["metadata"]["name"]
+        name = name_of(made)
         if status and "status" in kind.subresources:
             context = Context(ADMINISTRATOR, STRICT)
             made = await self.core.writer.patch(kind, Key(namespace, name), {"status": status}, "merge", context, "status")
@@ -120,7 +120,7 @@ async def in_memory_api(config: ClusterConfig = DEFAULT) -> AsyncIterator[InMemo
         api = InMemoryApi(core, definitions)
         for resource, obj in bootstrap.objects(config, "", "192.0.2.1", config.server.port):
             if obj["kind"] == "Namespace":
-                await api.create_namespace(obj["metadata"]["name"])
+                await api.create_namespace(name_of(obj))
             elif obj["kind"] == "PriorityClass":
                 await api.client.create(resource, obj)
         yield api

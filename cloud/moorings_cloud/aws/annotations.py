@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from moorings_cloud.engine.errors import InvalidConfiguration
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 
 PREFIX = "service.beta.kubernetes.io/"
 AWS = "aws-load-balancer-"
@@ -83,7 +83,7 @@ class Annotations:
     """The annotations of one Service, by their names without the prefix. All raise InvalidConfiguration for values that can't be read."""
 
     def __init__(self, service: Object) -> None:
-        given: Mapping[str, str] = service["metadata"].get("annotations") or {}
+        given: Mapping[str, str] = annotations_of(service)
         self._given = {key.removeprefix(PREFIX): str(value) for key, value in given.items() if key.startswith(PREFIX)}
 
     def __iter__(self) -> Iterator[str]:

@@ -6,21 +6,21 @@ from collections.abc import Mapping
 from typing import Any
 
 from moorings_cloud.engine.provider import Instance
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 SCHEME = "aws://"
 
 
 def instance_id(node: Object) -> str:
     """Return the id in a Node's providerID, such as aws:///eu-west-1a/i-0123; "" where it has none of AWS."""
-    found = str((node.get("spec") or {}).get("providerID") or "")
+    found = str(spec_of(node).get("providerID") or "")
     last = found.rpartition("/")[2]
     return last if found.startswith(SCHEME) and last.startswith("i-") else ""
 
 
 def zone_of(node: Object) -> str:
     """Return the zone in a Node's providerID."""
-    return str((node.get("spec") or {}).get("providerID") or "").removeprefix(SCHEME).strip("/").partition("/")[0]
+    return str(spec_of(node).get("providerID") or "").removeprefix(SCHEME).strip("/").partition("/")[0]
 
 
 def instance_of(given: Mapping[str, Any], zones: Mapping[str, Any]) -> Instance:

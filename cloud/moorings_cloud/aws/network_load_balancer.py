@@ -11,7 +11,7 @@ from moorings_cloud.engine.members import Member, MemberRule
 from moorings_cloud.engine.model import Reference, Resource
 from moorings_cloud.engine.names import name_of
 from moorings_cloud.engine.provider import ClusterView
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of
 
 from .access import client_sources, is_internal
 from .annotations import AWS, PREFIX, Annotations
@@ -111,7 +111,7 @@ def _target_rule(build: Build) -> MemberRule:
 
     def member_of(node: Object) -> Member | None:
         name = instance_id(node)
-        if name and wanted <= (node["metadata"].get("labels") or {}).items() and (name not in machines or machines[name].running):
+        if name and wanted <= labels_of(node).items() and (name not in machines or machines[name].running):
             return Member(name, "" if across else zone_of(node))
         return None
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Literal
 
 from moorings_cloud.engine.model import Observed, Resource
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 from .client import Api
 from .facts import Facts, Machine, cluster_tables
@@ -32,7 +32,7 @@ def node_routes(nodes: Sequence[Object], facts: Facts, name: str, mode: Mode) ->
 
 
 def _pod_ranges(node: Object) -> list[str]:
-    spec = node.get("spec") or {}
+    spec = spec_of(node)
     return list(spec.get("podCIDRs") or ([spec["podCIDR"]] if spec.get("podCIDR") else ()))
 
 

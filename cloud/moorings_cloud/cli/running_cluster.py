@@ -12,6 +12,7 @@ from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import files_of
 from moorings_core.client.resources import NAMESPACES
 from moorings_core.ports.errors import MooringsError, reason_of
+from moorings_core.ports.objects import uid_of
 
 TIMEOUT = 5
 
@@ -36,7 +37,7 @@ async def _running_uid(kubeconfig: Path) -> str | None:
         return None
     client = HttpClient.from_kubeconfig(kubeconfig, timeout=TIMEOUT)
     try:
-        return str((await client.get(NAMESPACES, "kube-system"))["metadata"]["uid"])
+        return uid_of(await client.get(NAMESPACES, "kube-system"))
     except MooringsError as error:
         if isinstance(error.__cause__, ConnectionRefusedError):
             return None

@@ -22,6 +22,7 @@ from moorings_core.client.resources import SERVICES
 from moorings_core.config import load_file
 from moorings_core.ports.cloud import ready_condition
 from moorings_core.ports.errors import ApiError, Conflict, NotFound, reason_of
+from moorings_core.ports.objects import name_of
 
 from .leftover_disks import sweep_disks
 from .read_back import STILL_LISTED, still_listed
@@ -103,7 +104,7 @@ async def _waiting_nodes(cloud: Cloud) -> dict[str, str]:
     nodes = [node for node in cloud.nodes.items.values() if is_uninitialized(node)]
     machines = Machines(await cloud.stacks.call(cloud.provider.instances) if nodes else ())
     problem = "it is not initialized: see its events, and check that you may patch nodes and nodes/status"
-    return {f"node {node['metadata']['name']}": problem for node in nodes if machines.of(node)}
+    return {f"node {name_of(node)}": problem for node in nodes if machines.of(node)}
 
 
 async def _reasons(cloud: Cloud, left: Survey) -> dict[str, str]:

@@ -7,7 +7,7 @@ from collections.abc import Callable, Hashable, Mapping
 from typing import Any
 
 from moorings_cloud.engine.provider import ClusterView, HasMachinesInFacts, MembersByNode
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from .context import Cloud
 from .member_lists import MemberLists
@@ -39,7 +39,7 @@ class BalancedNodes:
         """Start from these facts. The caller plans all load balancers."""
         self._facts, self._built = facts, None
         self._take_changes()
-        self._count({node["metadata"]["name"]: node for node in self._nodes.nodes})
+        self._count({name_of(node): node for node in self._nodes.nodes})
         self._kinds_changed = False
 
     def settle(self) -> bool:

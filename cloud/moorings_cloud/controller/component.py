@@ -20,6 +20,7 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NAMESPACES, NODES, SERVICES
 from moorings_core.ports.client import Client, Patch
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
+from moorings_core.ports.objects import uid_of
 from moorings_core.ports.sites import MAIN_SITE_NODES
 
 from . import trouble
@@ -109,7 +110,7 @@ class CloudController:
 
     async def _made(self) -> tuple[str, Provider]:
         """Return the cluster's UID and a new provider."""
-        cluster = str((await self._client.get(NAMESPACES, "kube-system"))["metadata"]["uid"])
+        cluster = uid_of(await self._client.get(NAMESPACES, "kube-system"))
         return cluster, await asyncio.to_thread(self.make, cluster)
 
     async def _connected(self, cloud: Cloud) -> Any:

@@ -11,7 +11,7 @@ from typing import NamedTuple
 from moorings_cloud.engine.provider import FindsAddresses, FindsMachines
 from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.ports.cloud import UNINITIALIZED
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, status_of
 
 from .context import Cloud
 from .node_plan import Machines, fate, has_taint
@@ -55,7 +55,7 @@ class MachineLookup:
         """Return the Nodes at stake, unless the answer has a Ready node's machine, which `is_believable` asks of a list."""
         if any(machines.of(node) for node in self._nodes(name for name in ready if name in self._ready)):
             return set()
-        return {node["metadata"]["name"] for node in nodes if fate(node, machines.of(node), self._cloud.provider.name) == "delete"}
+        return {name_of(node) for node in nodes if fate(node, machines.of(node), self._cloud.provider.name) == "delete"}
 
     async def _read(self, provider: FindsMachines, asked: Sequence[tuple[str, str]]) -> Machines:
         ids = [provider_id for _, provider_id in asked if provider_id]
@@ -74,15 +74,15 @@ class MachineLookup:
 
     def _changed(self, old: Object | None, new: Object | None) -> None:
         if new is not None and is_ready(new) and is_of(new, self._cloud.provider.name):
-            self._ready[new["metadata"]["name"]] = None
+            self._ready[name_of(new)] = None
         elif old is not None:
-            self._ready.pop(old["metadata"]["name"], None)
+            self._ready.pop(name_of(old), None)
 
 
 def _internal_ipv4(node: Object) -> list[str]:
-    addresses = (node.get("status") or {}).get("addresses") or ()
+    addresses = status_of(node).get("addresses") or ()
     return [entry["address"] for entry in addresses if entry["type"] == "InternalIP" and ":" not in entry["address"]]
 
 
 def _identity(node: Object) -> tuple[str, str]:
-    return node["metadata"]["name"], node["spec"].get("providerID") or ""
+    return name_of(node), node["spec"].get("providerID") or ""

@@ -17,7 +17,7 @@ from moorings_core.client.resources import NODES
 from moorings_core.ports.client import Delete, Patch
 from moorings_core.ports.cloud import UNINITIALIZED
 from moorings_core.ports.errors import ApiError, Conflict, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, uid_of
 from moorings_core.ports.sites import SITE
 
 from . import trouble
@@ -90,7 +90,7 @@ class NodeController:
             self._list_at = self._listed + self._cloud.timing.instances
         nodes = list(self._cloud.nodes.items.values())
         machines = Machines(instances, nodes)
-        self._missing &= {node["metadata"]["uid"] for node in nodes}
+        self._missing &= {uid_of(node) for node in nodes}
         for node in nodes:
             if has_taint(node, UNINITIALIZED) and machines.of(node) is None:
                 self._events.event(node, "Warning", "MachineNotFound", NO_MACHINE, every=600)
@@ -109,8 +109,8 @@ class NodeController:
         await self._initialize([node for node in nodes if machines.of(node) is not None])
         await self._end(nodes, believed=believed)
         lacking = (node for node in nodes if machines.of(node) is None)
-        waiting = {node["metadata"]["name"] for node in lacking if is_uninitialized(node) or node["metadata"]["uid"] in self._missing}
-        waiting |= {node["metadata"]["name"] for node in nodes if self._may_be_preempted(node)}
+        waiting = {name_of(node) for node in lacking if is_uninitialized(node) or uid_of(node) in self._missing}
+        waiting |= {name_of(node) for node in nodes if self._may_be_preempted(node)}
         self._due |= waiting
         return bool(waiting)
 
@@ -147,9 +147,9 @@ class NodeController:
     def _changed(self, old: Object | None, new: Object | None) -> None:
         """Wake up for nodes that are new, and for those that are no longer Ready or are back from a shutdown."""
         if new is not None and is_ready(new) and has_taint(new, SHUTDOWN):
-            self._wake(new["metadata"]["name"])
+            self._wake(name_of(new))
         if new is not None and ((old is None and is_uninitialized(new)) or (old is not None and is_ready(old) and not is_ready(new))):
-            self._wake(new["metadata"]["name"])
+            self._wake(name_of(new))
 
     def _wake(self, name: str) -> None:
         self._due.add(name)
@@ -157,10 +157,10 @@ class NodeController:
 
     async def _initialize(self, nodes: Sequence[Object]) -> None:
         """Give nodes their addresses, then everything else: pods come as soon as the taint has gone."""
-        before = {node["metadata"]["name"]: node for node in nodes}
+        before = {name_of(node): node for node in nodes}
         valid = await self._write(nodes, address_patch, "status")
         for node in await self._write(valid, node_patch, ""):
-            if is_uninitialized(before[node["metadata"]["name"]]) and not is_uninitialized(node):
+            if is_uninitialized(before[name_of(node)]) and not is_uninitialized(node):
                 self._events.event(node, "Normal", "Synced", "Node synced successfully")
 
     async def _write(self, nodes: Sequence[Object], patch_of: Callable[..., Object | None], subresource: str) -> list[Object]:
@@ -175,7 +175,7 @@ class NodeController:
             if patch is None:
                 found.append(node)
             else:
-                patches.append(Patch(NODES, "", node["metadata"]["name"], patch, subresource=subresource))
+                patches.append(Patch(NODES, "", name_of(node), patch, subresource=subresource))
         return found + await self._commit(patches)
 
     async def _commit(self, writes: Sequence[Patch | Delete]) -> list[Object]:
@@ -193,7 +193,7 @@ class NodeController:
         """Delete the Nodes of machines that are gone, and taint those of machines that have stopped."""
         missing, writes, gone = set[str](), list[Patch](), list[Object]()
         for node in nodes:
-            name, uid = node["metadata"]["name"], node["metadata"]["uid"]
+            name, uid = name_of(node), uid_of(node)
             machine = self._machines.of(node)
             if machine is not None and machine.state == "stopped":
                 self._spot.stopped(node)
@@ -209,7 +209,7 @@ class NodeController:
                     writes.append(Patch(NODES, "", name, shutdown_patch(node, shut_down=True, is_off=is_off)))
                 case "started":
                     writes.append(Patch(NODES, "", name, shutdown_patch(node, shut_down=False)))
-        self._missing.difference_update(node["metadata"]["uid"] for node in nodes)
+        self._missing.difference_update(uid_of(node) for node in nodes)
         self._missing |= missing
         await self._commit([*writes, *(await self._deletions(gone))])
 
@@ -219,7 +219,7 @@ class NodeController:
         ids = [node["spec"]["providerID"] for node in nodes]
         there = await self._cloud.stacks.call(partial(provider.existing, ids)) if ids and isinstance(provider, ListsSomeMachines) else ()
         for node in nodes:
-            name, uid = node["metadata"]["name"], node["metadata"]["uid"]
+            name, uid = name_of(node), uid_of(node)
             if node["spec"]["providerID"] not in there:
                 text = f"Deleting node {name} because it does not exist in the cloud provider"
                 self._events.event(node, "Normal", "DeletingNode", text)

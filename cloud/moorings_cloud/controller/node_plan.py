@@ -17,7 +17,7 @@ from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.ports.cloud import PROVIDED_IP, UNINITIALIZED
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.machines import SPOT_LABEL
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, labels_of, name_of, resource_version_of, status_of
 from moorings_core.ports.sites import nat_address
 
 from .nodes import is_of
@@ -43,7 +43,7 @@ class Machines:
         """nodes: all, for a list of all machines. Only machines that none of them names can be found by an address."""
         self._by_id = {each.provider_id: each for each in instances}
         self._by_name: defaultdict[str, list[Instance]] = defaultdict(list)
-        taken = {node["spec"].get("providerID") or node["metadata"]["name"] for node in nodes}
+        taken = {node["spec"].get("providerID") or name_of(node) for node in nodes}
         self._by_address: defaultdict[str, set[str]] = defaultdict(set)
         for each in self._by_id.values():
             is_free = bool(nodes) and each.state == "running" and taken.isdisjoint((each.provider_id, *each.names))
@@ -65,8 +65,8 @@ class Machines:
             return self._by_id.get(provider_id)
         if nat_address(node):  # its name and private address may be those of a machine, with which it would be deleted
             return None
-        named = self._by_name.get(node["metadata"]["name"], [])
-        own = {each["address"] for each in (node.get("status") or {}).get("addresses") or () if each["type"] == "InternalIP"}
+        named = self._by_name.get(name_of(node), [])
+        own = {each["address"] for each in status_of(node).get("addresses") or () if each["type"] == "InternalIP"}
         if not named and has_taint(node, UNINITIALIZED):
             owners = {owner for address in own for owner in self._by_address.get(address, ())}
             return self._by_id[owners.pop()] if len(owners) == 1 else None
@@ -92,7 +92,7 @@ def has_taint(node: Object, key: str) -> bool:
 
 def address_patch(node: Object, instance: Instance) -> Object | None:
     """Return the patch of a node's status that gives it its machine's addresses, None where it has them. Raises WrongAddress."""
-    known = (node.get("status") or {}).get("addresses") or []
+    known = status_of(node).get("addresses") or []
     wanted = [{"type": kind, "address": address} for kind, address in _preferred(node, instance)]
     if not any(each["type"] == "Hostname" for each in wanted):
         wanted += [each for each in known if each["type"] == "Hostname"]
@@ -111,7 +111,7 @@ def node_patch(node: Object, instance: Instance) -> Object | None:
     if not labels and not spec:
         return None
     # With the version that was seen: a list of taints is replaced as a whole, and others change it, too.
-    return {"metadata": {"resourceVersion": node["metadata"]["resourceVersion"], "labels": labels}, "spec": spec}
+    return {"metadata": {"resourceVersion": resource_version_of(node), "labels": labels}, "spec": spec}
 
 
 def fate(node: Object, instance: Instance | None, provider: str) -> Fate:
@@ -130,7 +130,7 @@ def fate(node: Object, instance: Instance | None, provider: str) -> Fate:
 
 def is_spot(node: Object) -> bool:
     """Whether a node is of a pool of spot machines."""
-    return (node["metadata"].get("labels") or {}).get(SPOT_LABEL) == "true"
+    return labels_of(node).get(SPOT_LABEL) == "true"
 
 
 def is_to_be_started(node: Object) -> bool:
@@ -146,12 +146,12 @@ def shutdown_patch(node: Object, *, shut_down: bool, is_off: bool = False) -> Ob
     if is_off and all(taint["key"] != OUT_OF_SERVICE["key"] for taint in taints):
         taints.append(OUT_OF_SERVICE | {"timeAdded": f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}"})
     taints += [{"key": SHUTDOWN, "effect": "NoSchedule"}] if shut_down else []
-    return {"metadata": {"resourceVersion": node["metadata"]["resourceVersion"]}, "spec": {"taints": taints or None}}
+    return {"metadata": {"resourceVersion": resource_version_of(node)}, "spec": {"taints": taints or None}}
 
 
 def _missing_labels(node: Object, instance: Instance) -> dict[str, str]:
     """Return the labels to set. Those that a user has changed later stay, apart from the type: a stopped machine may get another one."""
-    known, found = node["metadata"].get("labels") or {}, dict[str, str]()
+    known, found = labels_of(node), dict[str, str]()
     new = has_taint(node, UNINITIALIZED)
     for names, value in ((TYPE, instance.type), (ZONE, instance.zone), (REGION, instance.region)):
         for name in names if value else ():
@@ -163,7 +163,7 @@ def _missing_labels(node: Object, instance: Instance) -> dict[str, str]:
 
 def _preferred(node: Object, instance: Instance) -> list[tuple[str, str]]:
     """Return a machine's addresses. Of a type of which the agent was given some, only these. Source: GetNodeAddressesFromNodeIP."""
-    annotation = (node["metadata"].get("annotations") or {}).get(PROVIDED_IP)
+    annotation = annotations_of(node).get(PROVIDED_IP)
     if not annotation:
         return list(instance.addresses)
     chosen: list[tuple[str, str]] = []

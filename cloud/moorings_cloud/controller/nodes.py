@@ -7,7 +7,7 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 
 from moorings_cloud.excluded_nodes import is_excluded
 from moorings_core.client.informer import Informer
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, is_deleting, name_of, status_of
 
 LONGEST = 10.0
 """Times the pause after the last change: how long the first change waits at most while others follow"""
@@ -36,7 +36,7 @@ def routed_facts(provider: str) -> Facts:
     def facts(node: Object) -> Hashable:
         spec = node["spec"]
         ranges = tuple(spec.get("podCIDRs") or filter(None, [spec.get("podCIDR")]))
-        if not ranges or node["metadata"].get("deletionTimestamp") or not is_of(node, provider):
+        if not ranges or is_deleting(node) or not is_of(node, provider):
             return None
         return node["metadata"].get("uid"), spec["providerID"], ranges, _addresses(node)
 
@@ -49,7 +49,7 @@ def is_of(node: Object, provider: str) -> bool:
 
 
 def _addresses(node: Object) -> tuple[tuple[str, str], ...]:
-    addresses = (node.get("status") or {}).get("addresses") or ()
+    addresses = status_of(node).get("addresses") or ()
     return tuple((each["type"], each["address"]) for each in addresses if each["type"] in ("InternalIP", "ExternalIP"))
 
 
@@ -78,14 +78,14 @@ class NodeSet:
     def _observe(self, old: Object | None, new: Object | None) -> None:
         before, after = (None if node is None else self._facts(node) for node in (old, new))
         if new is not None and after is not None:
-            self._nodes[new["metadata"]["name"]] = new
+            self._nodes[name_of(new)] = new
         elif old is not None:
-            self._nodes.pop(old["metadata"]["name"], None)
+            self._nodes.pop(name_of(old), None)
         if before != after:
-            self._changes.update(node["metadata"]["name"] for node in (old, new) if node is not None)
+            self._changes.update(name_of(node) for node in (old, new) if node is not None)
             self._wait()
         elif old and new and after is not None and old["metadata"].get("labels") != new["metadata"].get("labels"):
-            self._changes.add(new["metadata"]["name"])  # member lists may select by label, and follow with the next change
+            self._changes.add(name_of(new))  # member lists may select by label, and follow with the next change
 
     def _wait(self) -> None:
         loop = asyncio.get_running_loop()

@@ -22,7 +22,7 @@ from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import NODES
 from moorings_core.ports.client import Patch
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Object, condition_of
+from moorings_core.ports.objects import Object, condition_of, name_of
 
 from .context import Cloud
 from .nodes import NodeSet, is_of, routed_facts
@@ -93,7 +93,7 @@ class RouteController:
         desired = self._desired(view)
         if self._cloud.stacks.is_settled(ROUTES, desired):
             unroutable = await self._unroutable(view.nodes)
-            due = [node for node in view.nodes if _condition(node)[:1] != CREATED[:1] or node["metadata"]["name"] in unroutable]
+            due = [node for node in view.nodes if _condition(node)[:1] != CREATED[:1] or name_of(node) in unroutable]
             await self._tell(due, view, None, unroutable)
         else:
             await self._make(view, desired, None)
@@ -158,7 +158,7 @@ class RouteController:
             log.warning("checking the network between nodes failed", error=str(error))
             return
         for node in nodes:
-            if text := warnings.get(node["metadata"]["name"]):
+            if text := warnings.get(name_of(node)):
                 self._events.event(node, "Warning", "PodNetworkBlocked", text, every=600)
 
     async def _apply(self, desired: Sequence[Resource], only: Collection[ResourceKey] | None) -> None:
@@ -179,7 +179,7 @@ class RouteController:
         provider = self._cloud.provider
         patches = []
         for node in nodes:
-            name, needed = node["metadata"]["name"], provider.routes([node], view)
+            name, needed = name_of(node), provider.routes([node], view)
             own = provider.routes_of(node, view) if isinstance(provider, RoutesByNode) else needed
             absent = {resource.key for resource in needed if self._cloud.stacks.inventory.get(resource.key) is None}
             wanted = CREATED if absent.isdisjoint(route.key for route in own) else MISSING

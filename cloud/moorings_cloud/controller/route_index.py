@@ -9,7 +9,7 @@ from typing import NamedTuple
 from moorings_cloud.engine.errors import CloudError
 from moorings_cloud.engine.model import Resource, ResourceKey
 from moorings_cloud.engine.provider import ClusterView, RoutesByNode
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 Claim = ResourceKey | str
 """A route or a providerID. Nodes that have the same are planned together"""
@@ -32,7 +32,7 @@ class RouteIndex:
         """Nodes whose routes can't be built"""
         self._claims: dict[str, set[Claim]] = {}
         self._owners: dict[Claim, set[str]] = {}
-        self.change({node["metadata"]["name"]: node for node in view.nodes})
+        self.change({name_of(node): node for node in view.nodes})
 
     def change(self, nodes: Mapping[str, Object | None]) -> set[Claim]:
         """Take in nodes, None for those that are gone; return what they had and have."""

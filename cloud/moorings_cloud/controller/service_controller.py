@@ -19,7 +19,7 @@ from moorings_core.base.log import get_logger
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import SERVICES
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, is_deleting
 
 from .balanced_nodes import BalancedNodes
 from .context import Cloud
@@ -166,7 +166,7 @@ class ServiceController:
 
         A finalizer that comes back after that is the one of the cloud that the cluster moves to: two clouds would write in turns for ever.
         """
-        is_new = stack not in self._cleaned or bool(service["metadata"].get("deletionTimestamp"))
+        is_new = stack not in self._cleaned or is_deleting(service)
         return is_new and needs_cleanup(service, self._classes)
 
     def _is_foreign_status(self, stack: str, old: Object, new: Object) -> bool:

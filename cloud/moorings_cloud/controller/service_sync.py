@@ -19,7 +19,7 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.resources import SERVICES
 from moorings_core.ports.cloud import ready_condition
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, is_deleting, resource_version_of, uid_of
 
 from .context import Cloud
 from .member_lists import MemberLists
@@ -60,12 +60,7 @@ class LatestServices:
         """Return the Service of a stack, None where there is none."""
         key = key_of_stack(stack)
         known, written = self._informer.get(key.name, key.namespace), self._written.get(stack)
-        if (
-            known is None
-            or written is None
-            or known["metadata"]["uid"] != written["metadata"]["uid"]
-            or _version(known) >= _version(written)
-        ):
+        if known is None or written is None or uid_of(known) != uid_of(written) or _version(known) >= _version(written):
             self._written.pop(stack, None)
             return known
         return written
@@ -82,7 +77,7 @@ class LatestServices:
 
 def _version(obj: Object) -> int:
     """Return a resourceVersion as the number it is: needed only to tell older from newer (KEP-5504)."""
-    return int(obj["metadata"]["resourceVersion"])
+    return int(resource_version_of(obj))
 
 
 class ServiceSync:
@@ -217,7 +212,7 @@ class ServiceSync:
         ours = service if service is not None and is_ours(service, self._classes) else None
         if existed and service is not None:
             self._events.event(service, "Normal", "DeletingLoadBalancer", "Deleting load balancer", every=3600)
-        if ours is not None and (existed or has_finalizer(ours)) and not ours["metadata"].get("deletionTimestamp"):
+        if ours is not None and (existed or has_finalizer(ours)) and not is_deleting(ours):
             ours = await self._patched(ours, status_patch(ours, self._condition, (), None), "status")
         try:
             await self._stacks.apply(stack, ())

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from moorings_cloud.engine.provider import Provider
-from moorings_core.ports.objects import Key, Object, finalizers_of
+from moorings_core.ports.objects import Key, Object, finalizers_of, is_deleting, status_of
 
 FINALIZER = "service.kubernetes.io/load-balancer-cleanup"
 """Keeps a Service until its load balancer is gone. Source: k8s.io/cloud-provider/service/helpers"""
@@ -31,7 +31,7 @@ def key_of_stack(stack: str) -> Key:
 def wants_load_balancer(service: Object, classes: Collection[str]) -> bool:
     """Whether a Service is to have a load balancer of this provider; one that is being deleted is not."""
     spec = service["spec"]
-    return spec.get("type") == "LoadBalancer" and is_ours(service, classes) and not service["metadata"].get("deletionTimestamp")
+    return spec.get("type") == "LoadBalancer" and is_ours(service, classes) and not is_deleting(service)
 
 
 def has_finalizer(service: Object) -> bool:
@@ -62,7 +62,7 @@ def is_changed(old: Object, new: Object) -> bool:
 
 def ingress_of(service: Object) -> list[Object]:
     """Return status.loadBalancer.ingress."""
-    status = service.get("status") or {}
+    status = status_of(service)
     return list((status.get("loadBalancer") or {}).get("ingress") or ())
 
 

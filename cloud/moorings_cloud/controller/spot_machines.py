@@ -12,7 +12,7 @@ from moorings_cloud.engine.errors import CloudError
 from moorings_cloud.engine.provider import StartsMachines
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.keyed_worker import KeyedWorker
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from .context import Cloud
 from .node_plan import is_to_be_started
@@ -31,7 +31,7 @@ class SpotMachines:
     def stopped(self, node: Object) -> None:
         """Take note that the cloud has just listed a node's machine as stopped."""
         if is_to_be_started(node):
-            self.work.add(node["metadata"]["name"])
+            self.work.add(name_of(node))
 
     async def _start(self, name: str) -> None:
         node = self._cloud.nodes.get(name)

@@ -6,7 +6,7 @@ from collections.abc import Collection
 from ipaddress import collapse_addresses, ip_network
 
 from moorings_core.base.component_helpers.source_ranges import source_networks
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 
 from .errors import InvalidConfiguration
 
@@ -47,7 +47,7 @@ def _merged(ranges: Collection[str]) -> list[object]:
 
 def refuse_foreign_internal(service: Object, advice: str) -> None:
     """Raise InvalidConfiguration if a Service that would be public by default asks another cloud for an internal load balancer."""
-    annotations = service["metadata"].get("annotations") or {}
+    annotations = annotations_of(service)
     for name in INTERNAL_ANNOTATIONS:
         if annotations.get(name, "").strip().lower() not in PUBLIC_VALUES:
             raise InvalidConfiguration(f"annotation {name} asks another cloud for an internal load balancer: {advice}")

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 
 class Member(NamedTuple):
@@ -58,7 +58,7 @@ class MemberIndex:
 
     def __init__(self, rule: MemberRule, nodes: Iterable[Object]) -> None:
         self._rule = rule
-        self._members = {node["metadata"]["name"]: member for node in nodes if (member := rule.member_of(node))}
+        self._members = {name_of(node): member for node in nodes if (member := rule.member_of(node))}
         self._nodes = Counter(self._members.values())
         """Several Nodes may name one machine"""
         self._ranked = defaultdict[str, list[str]](list)

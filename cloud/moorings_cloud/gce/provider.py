@@ -11,7 +11,7 @@ from moorings_cloud.engine.intents import Intent
 from moorings_cloud.engine.model import Observed, Resource, ResourceKey
 from moorings_cloud.engine.provider import ClusterView, Instance, Quota, ResourceType
 from moorings_core.base.log import get_logger
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from .alias_ranges import AliasRanges
 from .annotations import CLASSES, is_internal, options_of, warnings_of
@@ -130,17 +130,17 @@ class GceProvider:
             closed = {name: target for name, target in targets.items() if not admits_pods(rules, pods, target)}
             return {name: NODE_CLOSED.format(name=target["name"], pods=pods) for name, target in closed.items()}
         machines = self._machines_by_node([*nodes, *peers])
-        sources = [machines[name] for peer in peers if (name := peer["metadata"]["name"]) in machines]
+        sources = [machines[name] for peer in peers if (name := name_of(peer)) in machines]
         return {
             name: TUNNEL_CLOSED.format(port=settings.tunnel_port, peer=source["name"], name=target["name"])
             for node in nodes
-            if (target := machines.get(name := node["metadata"]["name"]))
+            if (target := machines.get(name := name_of(node)))
             for source in sources
             if source is not target and not admits_udp(rules, source, target, settings.tunnel_port)
         }
 
     def _machines_by_node(self, nodes: Sequence[Object]) -> Mapping[str, Json]:
-        ids = {node["metadata"]["name"]: node["spec"].get("providerID") or "" for node in nodes}
+        ids = {name_of(node): node["spec"].get("providerID") or "" for node in nodes}
         filters = [{"filter": text} for text in filters_for(list(ids.values()), ())] if len(ids) <= NAMES_A_FILTER else [{}]
         listed = {path_of(machine["selfLink"]): machine for query in filters for machine in self._api.machines(POD_FIELDS, **query)}
         paths = {name: machine.path for name, provider_id in ids.items() if (machine := machine_of(provider_id))}

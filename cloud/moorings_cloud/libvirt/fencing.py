@@ -19,7 +19,7 @@ from moorings_core.base.log import get_logger
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import NODES
 from moorings_core.ports.errors import ApiError, Conflict, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 log = get_logger(__name__)
 OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
@@ -68,7 +68,7 @@ class Fencing:
 
     async def _fence(self, node: Object) -> bool:
         """Power a node's machine off and note it on the Node; return whether that is done."""
-        name, machine = node["metadata"]["name"], node["spec"]["providerID"]
+        name, machine = name_of(node), node["spec"]["providerID"]
         try:
             if await self._cloud.stacks.call(partial(self._provider.power_off, machine)):
                 log.info("machine powered off", node=name, machine=machine)

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping
 
 from moorings_core.base.addresses import parse_address
 from moorings_core.ports.cloud import LoadBalancer, Operation
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, key_of, status_of
 
 from .pools import parsed
 from .shared_addresses import ports_of, sharing_of
@@ -31,7 +31,7 @@ def wants_address(service: Object) -> bool:
 
 def ingress(service: Object) -> tuple[str, ...]:
     """Return the addresses in a Service's status. They become frames and bird's configuration, so what is none is left out."""
-    status = (service.get("status") or {}).get("loadBalancer") or {}
+    status = status_of(service).get("loadBalancer") or {}
     return tuple(i["ip"] for i in status.get("ingress") or () if parse_address(i.get("ip") or ""))
 
 

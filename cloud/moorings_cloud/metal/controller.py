@@ -14,7 +14,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.cloud import LoadBalancer, Operation
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError, Conflict, NotFound
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, labels_of, name_of, resource_version_of
 from moorings_core.ports.simulation import REAL_NODES
 
 from .allocate import ORIGINS, age, balancer_of, change_of, is_ours, wants_address
@@ -134,7 +134,7 @@ class MetalController:
             self._reload_pools()
 
     def _node_at(self, address: str) -> str:
-        return min((node["metadata"]["name"] for node in self._nodes.by_index("address", address)), default="")
+        return min((name_of(node) for node in self._nodes.by_index("address", address)), default="")
 
     def _namespace_changed(self, old: Object | None, new: Object | None) -> None:
         if new is not None and (old is None or _meant(old, "labels") != _meant(new, "labels")):
@@ -143,7 +143,7 @@ class MetalController:
 
     def _labels_of(self, namespace: str) -> Mapping[str, str]:
         found = self._namespaces.get(namespace)
-        return (found["metadata"].get("labels") or {}) if found is not None else {}
+        return labels_of(found) if found is not None else {}
 
     def _leases_in_use(self) -> set[str]:
         return {lease_name(service) for service in self._services.items.values() if wants_address(service)}
@@ -158,7 +158,7 @@ class MetalController:
         self._allocator.set_pools(pools)
         self._statuses.problems = unused
         problems.report(COMPONENT, "; ".join(f"the pool {name} is not used: {reason}" for name, reason in unused.items()), "pools")
-        self._statuses.changed(obj["metadata"]["name"] for obj in self._objects.items.values())
+        self._statuses.changed(name_of(obj) for obj in self._objects.items.values())
 
     async def _reconcile(self) -> None:
         """Decide on what has changed, and write what differs."""
@@ -216,7 +216,7 @@ class MetalController:
         addresses = [{"ip": a, "ipMode": "VIP"} for a in item.addresses]
         patch = {
             "metadata": {
-                "resourceVersion": service["metadata"]["resourceVersion"],
+                "resourceVersion": resource_version_of(service),
                 "annotations": {ORIGINS: ",".join(item.origins) or None},
             },
             "status": {"loadBalancer": {"ingress": addresses or None}},

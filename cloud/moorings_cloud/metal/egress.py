@@ -25,7 +25,7 @@ from moorings_core.client.resources import LEASES, NAMESPACES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, Conflict
 from moorings_core.ports.network import EGRESS_HELD
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, key_of, labels_of
 
 from .eligibility import addresses_of, is_usable
 from .lease_cleaner import PREFIX
@@ -167,4 +167,4 @@ class EgressAddresses:
 
     def _may_hold(self, name: str) -> bool:
         node = self._nodes.get(name)
-        return node is not None and is_usable(node) and self._settings.node_labels.items() <= (node["metadata"].get("labels") or {}).items()
+        return node is not None and is_usable(node) and self._settings.node_labels.items() <= labels_of(node).items()

@@ -15,7 +15,7 @@ from moorings_cloud.excluded_nodes import is_excluded
 from moorings_core.base.addresses import parse_address
 from moorings_core.base.component_helpers import conditions
 from moorings_core.ports.network import EGRESS_HELD
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, labels_of, name_of, namespace_of, spec_of, status_of
 
 SERVICE_NAME = "kubernetes.io/service-name"
 READY = 0
@@ -35,18 +35,18 @@ def is_usable(node: Object) -> bool:
 
 def slim(node: Object) -> Object:
     """Return what `Nodes` reads of a Node."""
-    metadata, spec = node["metadata"], node.get("spec") or {}
+    metadata, spec = node["metadata"], spec_of(node)
     kept = {name: metadata[name] for name in ("name", "resourceVersion", "labels") if name in metadata}
     if held := (metadata.get("annotations") or {}).get(EGRESS_HELD):
         kept["annotations"] = {EGRESS_HELD: held}
-    own, status = {name: spec[name] for name in ("unschedulable", "taints") if name in spec}, node.get("status") or {}
+    own, status = {name: spec[name] for name in ("unschedulable", "taints") if name in spec}, status_of(node)
     ready = [{"type": "Ready", "status": each.get("status")} for each in status.get("conditions") or () if each.get("type") == "Ready"]
     return {"metadata": kept, "spec": own, "status": {"conditions": ready, "addresses": status.get("addresses") or []}}
 
 
 def addresses_of(node: Object) -> list[str]:
     """Return a node's addresses in its own network."""
-    found = (node.get("status") or {}).get("addresses") or ()
+    found = status_of(node).get("addresses") or ()
     addresses = (parse_address(each.get("address") or "") for each in found if each.get("type") == "InternalIP")
     return [str(address) for address in addresses if address]
 
@@ -64,10 +64,10 @@ class Nodes:
 
     def changed(self, old: Object | None, new: Object | None) -> bool:
         """Take in a change of a Node; return whether it counts."""
-        name = (new or old or {})["metadata"]["name"]
+        name = name_of(new or old or {})
         before = (name in self.usable, name in self.draining)
         is_in = new is not None and is_usable(new)
-        is_draining = is_in and bool(((new or {}).get("spec") or {}).get("unschedulable"))
+        is_draining = is_in and bool(spec_of(new or {}).get("unschedulable"))
         if before == (is_in, is_draining):
             return False
         self._count_all(name, -1)
@@ -136,9 +136,9 @@ def _add(counts: Counter[K], key: K, step: int) -> None:
 
 def _serving(piece: Object | None) -> Iterator[tuple[str, Key, bool]]:
     """Yield (node, Service, whether it is ready) of each endpoint that takes connections."""
-    if piece is None or not (name := (piece["metadata"].get("labels") or {}).get(SERVICE_NAME)):
+    if piece is None or not (name := labels_of(piece).get(SERVICE_NAME)):
         return
-    service = Key(piece["metadata"]["namespace"], name)
+    service = Key(namespace_of(piece), name)
     for endpoint in piece.get("endpoints") or ():
         conditions = endpoint.get("conditions") or {}
         is_ready = conditions.get("ready") is not False

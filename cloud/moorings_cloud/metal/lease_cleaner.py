@@ -9,7 +9,7 @@ from moorings_core.base.log import get_logger
 from moorings_core.client.resources import LEASES, SERVICES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Conflict, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, uid_of
 
 from .allocate import wants_address
 
@@ -25,12 +25,12 @@ RETRY = 30.0
 
 def lease_name(service: Object) -> str:
     """Return the name of the Lease for a Service's address."""
-    return f"{PREFIX}{service['metadata']['uid']}"
+    return f"{PREFIX}{uid_of(service)}"
 
 
 def orphans(leases: Iterable[Object], services: Collection[str]) -> list[str]:
     """Return the names of Leases whose Services are gone or ask for no address; services: the names of the Leases that are in use."""
-    names = (lease["metadata"]["name"] for lease in leases if _is_record(lease))
+    names = (name_of(lease) for lease in leases if _is_record(lease))
     return [name for name in names if name not in services]
 
 
@@ -78,7 +78,7 @@ class LeaseCleaner:
             try:
                 lease = await self._client.get(LEASES, name, NAMESPACE)
                 if _is_record(lease) and not await self._is_in_use(lease):
-                    await self._client.delete(LEASES, name, NAMESPACE, uid=lease["metadata"]["uid"])
+                    await self._client.delete(LEASES, name, NAMESPACE, uid=uid_of(lease))
             except (Conflict, NotFound):
                 continue
             except (ApiError, OSError, TimeoutError) as error:
@@ -92,4 +92,4 @@ class LeaseCleaner:
             service = await self._client.get(SERVICES, name, namespace)
         except NotFound:
             return False
-        return wants_address(service) and lease_name(service) == lease["metadata"]["name"]
+        return wants_address(service) and lease_name(service) == name_of(lease)

@@ -22,7 +22,7 @@ from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import LEASES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, Conflict, NotFound
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, annotations_of, name_of, spec_of
 
 from .lease_cleaner import NAMESPACE, PREFIX, SERVICE, lease_name
 
@@ -70,13 +70,13 @@ class LeaseRecords:
 
     def holder(self, service: Object) -> str:
         """Return the node that a Service's Lease names, "" without one."""
-        return str(((self.leases.get(lease_name(service), NAMESPACE) or {}).get("spec") or {}).get("holderIdentity") or "")
+        return str(spec_of(self.leases.get(lease_name(service), NAMESPACE) or {}).get("holderIdentity") or "")
 
     def _changed(self, old: Object | None, new: Object | None) -> None:
-        if new is None or not new["metadata"]["name"].startswith(PREFIX):
+        if new is None or not name_of(new).startswith(PREFIX):
             return
-        spec = new.get("spec") or {}
-        is_renewed = old is None or (old.get("spec") or {}).get("renewTime") != spec.get("renewTime")
+        spec = spec_of(new)
+        is_renewed = old is None or spec_of(old).get("renewTime") != spec.get("renewTime")
         holder, seconds = spec.get("holderIdentity"), spec.get("leaseDurationSeconds")
         if holder == self._node:
             self.left(_service_of(new))
@@ -101,7 +101,7 @@ class LeaseRecords:
     async def _take(self, key: Key, service: Object) -> None:
         name = lease_name(service)
         known = self.leases.get(name, NAMESPACE)
-        if known is not None and (known.get("spec") or {}).get("holderIdentity") == self._node:
+        if known is not None and spec_of(known).get("holderIdentity") == self._node:
             return
         spec = record(self._node, known)
         try:
@@ -115,7 +115,7 @@ class LeaseRecords:
 
 
 def _service_of(lease: Object) -> Key:
-    namespace, _, name = (lease["metadata"].get("annotations") or {}).get(SERVICE, "").partition("/")
+    namespace, _, name = annotations_of(lease).get(SERVICE, "").partition("/")
     return Key(namespace, name)
 
 
@@ -128,7 +128,7 @@ def new_lease(name: str, service: Key, spec: Object) -> Object:
 def record(node: str, previous: Object | None) -> Object:
     """Return the spec that says: this node answers now. A change of node is counted."""
     now = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
-    transitions = int(((previous or {}).get("spec") or {}).get("leaseTransitions") or 0) + (1 if previous else 0)
+    transitions = int(spec_of(previous or {}).get("leaseTransitions") or 0) + (1 if previous else 0)
     return {
         "holderIdentity": node,
         "leaseDurationSeconds": RECORD_SECONDS,

@@ -14,7 +14,7 @@ from moorings_core.base.log import get_logger
 from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, NotFound
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, name_of
 
 log = get_logger(__name__)
 GROUP = "metal.moorings.dev"
@@ -106,7 +106,7 @@ async def ensure_definition(
 ) -> Object:
     """Create a definition (by default that of pools), or update it if it is ours. Return it once it is served; retried until then."""
     wanted = wanted or definition()
-    name = wanted["metadata"]["name"]
+    name = name_of(wanted)
     while True:
         try:
             await _write(client, wanted, is_ours)
@@ -122,7 +122,7 @@ async def ensure_definition(
 
 async def _write(client: Client, wanted: Object, is_ours: Callable[[Object], bool]) -> None:
     try:
-        stored = await client.get(CUSTOM_RESOURCE_DEFINITIONS, wanted["metadata"]["name"])
+        stored = await client.get(CUSTOM_RESOURCE_DEFINITIONS, name_of(wanted))
     except NotFound:
         await client.create(CUSTOM_RESOURCE_DEFINITIONS, wanted)
         return

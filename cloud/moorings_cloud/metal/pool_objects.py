@@ -9,7 +9,8 @@ from ipaddress import ip_network
 
 from moorings_core.base.scheme.selectors import LabelSelector, from_label_selector
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, is_deleting, name_of, spec_of
+from moorings_core.ports.objects import status_of as stored_status_of
 
 from .egress import parse_settings
 from .pools import Pool, PoolError, Range, ServiceAllocation, parse_ranges
@@ -31,10 +32,10 @@ class PoolUse:
 
 def parse_pool(obj: Object) -> Pool:
     """Return the pool of an object. Raises PoolError."""
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     given = spec.get("serviceAllocation")
     return Pool(
-        obj["metadata"]["name"],
+        name_of(obj),
         parse_ranges("spec.addresses", spec.get("addresses"), whole=True),
         spec.get("autoAssign") is not False,
         bool(spec.get("avoidBuggyIPs")),
@@ -76,7 +77,7 @@ def choose_pools(
     """
     pools, problems = list(fixed), dict[str, str]()
     for obj in sorted(objects, key=_rank):
-        name = obj["metadata"]["name"]
+        name = name_of(obj)
         try:
             pool = parse_pool(obj)
         except PoolError as error:
@@ -84,13 +85,13 @@ def choose_pools(
             continue
         if problem := _conflict(pool, pools, reserved):
             problems[name] = problem
-        elif not obj["metadata"].get("deletionTimestamp"):
+        elif not is_deleting(obj):
             pools.append(pool)
     return tuple(pools), problems
 
 
 def _rank(obj: Object) -> tuple[bool, str, str]:
-    metadata, conditions = obj["metadata"], (obj.get("status") or {}).get("conditions") or ()
+    metadata, conditions = obj["metadata"], stored_status_of(obj).get("conditions") or ()
     right = any(
         (each["type"], each["status"], each.get("observedGeneration")) == ("Ready", "True", metadata.get("generation"))
         for each in conditions
@@ -111,7 +112,7 @@ def _conflict(pool: Pool, others: Iterable[Pool], reserved: Mapping[str, Range])
 
 def status_of(obj: Object, use: PoolUse, problem: str, now: datetime.datetime) -> Object:
     """Return the status of an object; a condition that stays the same keeps its time."""
-    known = {each["type"]: each for each in (obj.get("status") or {}).get("conditions") or ()}
+    known = {each["type"]: each for each in stored_status_of(obj).get("conditions") or ()}
     generation = obj["metadata"].get("generation", 0)
 
     def condition(kind: str, holds: bool, reason: str, message: str) -> Object:

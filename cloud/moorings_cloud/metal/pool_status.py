@@ -10,6 +10,7 @@ from moorings_core.base.log import get_logger
 from moorings_core.client.informer import Informer
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Conflict, NotFound
+from moorings_core.ports.objects import resource_version_of
 
 from .pool_objects import PoolUse, status_of
 
@@ -59,5 +60,5 @@ class PoolStatusWriter:
             return
         status = status_of(pool, self._use_of(name), self.problems.get(name, ""), datetime.datetime.now(datetime.UTC))
         if status != pool.get("status"):
-            patch = {"metadata": {"resourceVersion": pool["metadata"]["resourceVersion"]}, "status": status}
+            patch = {"metadata": {"resourceVersion": resource_version_of(pool)}, "status": status}
             await self._client.patch(self._objects.resource, name, self._namespace, patch, subresource="status")

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import json
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 
 ANNOTATIONS = ("metallb.io/allow-shared-ip", "metallb.universe.tf/allow-shared-ip")
 """The second is the name of MetalLB before 0.13.10"""
@@ -17,7 +17,7 @@ ANNOTATIONS = ("metallb.io/allow-shared-ip", "metallb.universe.tf/allow-shared-i
 
 def sharing_of(service: Object) -> tuple[str, ...]:
     """Return what must be equal in two Services that share an address; () where a Service shares with none."""
-    annotations = service["metadata"].get("annotations") or {}
+    annotations = annotations_of(service)
     key = next(filter(None, map(annotations.get, ANNOTATIONS)), None)
     if key is None:
         return ()

@@ -15,7 +15,7 @@ from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, NODES, 
 from moorings_core.config import cluster_map
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, labels_of, name_of, uid_of
 from moorings_core.ports.simulation import REAL_NODES
 
 from .allocate import age, ingress, wants_address
@@ -107,9 +107,7 @@ class Speaker:
         """Return what heartbeats are signed with: the cluster's own, which nodes and administrators read."""
         while True:
             try:
-                return str(
-                    (await self._context.client.get(CONFIG_MAPS, cluster_map.NAME, cluster_map.NAMESPACE))["metadata"]["uid"]
-                ).encode()
+                return uid_of(await self._context.client.get(CONFIG_MAPS, cluster_map.NAME, cluster_map.NAMESPACE)).encode()
             except NotFound:
                 return b""
             except (ApiError, OSError, TimeoutError) as error:
@@ -118,8 +116,8 @@ class Speaker:
 
     def _node_changed(self, old: Object | None, new: Object | None) -> None:
         self._saw(new)
-        if new and new["metadata"]["name"] == self._node:
-            self._bgp.select_by(new["metadata"].get("labels") or {})
+        if new and name_of(new) == self._node:
+            self._bgp.select_by(labels_of(new))
             if is_ready(new):
                 self._has_been_ready.set()
         before = self._nodes.may_announce_any(self._node)
@@ -232,7 +230,7 @@ class Speaker:
 
     def _neighbours(self) -> list[str]:
         """Return addresses of some other nodes."""
-        others = (node for node in self._node_objects.items.values() if node["metadata"]["name"] != self._node)
+        others = (node for node in self._node_objects.items.values() if name_of(node) != self._node)
         return [address for node in islice(others, NEIGHBOURS) for address in addresses_of(node)]
 
     def _predecessor(self, address: str, node: str) -> list[str]:

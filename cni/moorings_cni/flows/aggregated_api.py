@@ -31,6 +31,7 @@ from moorings_core.client.transport import Connection, Endpoint
 from moorings_core.ports import flows
 from moorings_core.ports.errors import ApiError, NotFound, ServiceUnavailable, Unauthorized
 from moorings_core.ports.node import NodeContext
+from moorings_core.ports.objects import status_of
 from moorings_core.ports.simulation import REAL_NODES
 
 log = get_logger(__name__)
@@ -131,7 +132,7 @@ class AggregatedApi:
         return sources.answer(self._context.name, request)
 
     async def _open_node(self, name: str, selection: Selection) -> AsyncGenerator[bytes]:
-        status = (self._nodes.get(name) or {}).get("status") or {}
+        status = status_of(self._nodes.get(name) or {})
         address = next((entry["address"] for entry in status.get("addresses") or () if entry["type"] == "InternalIP"), None)
         if address is None:
             raise ServiceUnavailable("it has no address yet")

@@ -15,7 +15,7 @@ from moorings_core.client.paging import PAGE
 from moorings_core.client.resources import NAMESPACES, NODES, PODS, SERVICES
 from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, labels_of, namespace_of, spec_of, status_of
 from moorings_core.ports.simulation import REAL_NODES
 
 IDENTITY = ("namespace", "name", "resourceVersion")
@@ -80,7 +80,7 @@ class Directory:
     def namespace_labels(self, name: str) -> dict[str, str]:
         """Return a namespace's labels."""
         namespace = self._namespaces.get(name)
-        return (namespace["metadata"].get("labels") or {}) if namespace else {}
+        return dict(labels_of(namespace)) if namespace else {}
 
     def service_at(self, address: str, protocol: str, port: int) -> str:
         """Return the Service behind a destination that was translated: by its address, else by its node port. "" if there is none."""
@@ -119,7 +119,7 @@ def _frontends(service: Object) -> Iterator[str]:
 
 
 def _first_selector_term(service: Object) -> list[str]:
-    return [f"{service['metadata']['namespace']} {label}={value}" for label, value in sorted(service["selector"].items())[:1]]
+    return [f"{namespace_of(service)} {label}={value}" for label, value in sorted(service["selector"].items())[:1]]
 
 
 def _trimmed_pod(obj: Object) -> Object:
@@ -127,8 +127,8 @@ def _trimmed_pod(obj: Object) -> Object:
 
 
 def _trimmed_service(obj: Object) -> Object:
-    spec = obj.get("spec") or {}
-    ingress = ((obj.get("status") or {}).get("loadBalancer") or {}).get("ingress") or ()
+    spec = spec_of(obj)
+    ingress = (status_of(obj).get("loadBalancer") or {}).get("ingress") or ()
     texts = [*(spec.get("clusterIPs") or ()), *(spec.get("externalIPs") or ()), *(entry.get("ip", "") for entry in ingress)]
     return {
         "metadata": {name: obj["metadata"][name] for name in IDENTITY},

@@ -5,11 +5,11 @@ It never reaches the kernel, so the other policies hold exactly as if it did not
 
 from __future__ import annotations
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 
 ANNOTATION = "moorings.dev/audit"
 
 
 def is_audited(policy: Object) -> bool:
     """Whether a policy is in audit mode. With any value but "true" it is enforced."""
-    return (policy["metadata"].get("annotations") or {}).get(ANNOTATION) == "true"
+    return annotations_of(policy).get(ANNOTATION) == "true"

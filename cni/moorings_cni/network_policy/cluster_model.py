@@ -13,7 +13,7 @@ from moorings_core.base.addresses import parse_address, parse_network
 from moorings_core.base.scheme.selectors import LabelSelector
 from moorings_core.client.resources import CLUSTER_NETWORK_POLICIES
 from moorings_core.network import peers
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of, name_of, spec_of, status_of
 
 from .model import INGRESS, LAST_PORT, PROTOCOLS, UNREADABLE, IpBlock, Port, Selector, label_selector_of, require_known
 
@@ -106,10 +106,10 @@ def patterns_of(name: str) -> set[DomainName]:
 
 def node_of(obj: Object) -> Node:
     """Return what policies need of a Node."""
-    listed = (parse_address(str(item.get("address") or "")) for item in (obj.get("status") or {}).get("addresses") or ())
+    listed = (parse_address(str(item.get("address") or "")) for item in status_of(obj).get("addresses") or ())
     ranges = map(ip_network, peers.read(obj).peer.pod_cidrs)
     return Node(
-        obj["metadata"].get("labels") or {},
+        labels_of(obj),
         tuple(IpBlock(ip_network(address)) for address in listed if address),
         tuple(IpBlock(cidr, (ip_network(cidr.network_address),)) for cidr in ranges),
     )
@@ -117,9 +117,9 @@ def node_of(obj: Object) -> Node:
 
 def cluster_policy_of(obj: Object) -> ClusterPolicy:
     """Return the policy of an API object. What can't be read fails closed; if that is the subject, the policy applies to all pods."""
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     ingress, egress = (_rules(spec.get(field) or (), side) for field, side in (("ingress", "from"), ("egress", "to")))
-    policy = ClusterPolicy(obj["metadata"]["name"], ADMIN, 0, ALL_PODS, ingress, egress)
+    policy = ClusterPolicy(name_of(obj), ADMIN, 0, ALL_PODS, ingress, egress)
     try:
         require_known([spec["tier"]], ADMIN, BASELINE)
         policy = replace(policy, tier=spec["tier"], priority=int(spec["priority"]))

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from moorings_core.base.addresses import parse_address, parse_network
 from moorings_core.base.log import get_logger
 from moorings_core.base.scheme.selectors import LabelSelector, from_label_selector
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, spec_of, status_of
 
 log = get_logger(__name__)
 INGRESS = "Ingress"
@@ -159,7 +159,7 @@ def policy_of(obj: Object) -> Policy:
     it isolates all of its namespace.
     """
     key = key_of(obj)
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     policy = Policy(key, from_label_selector({}), frozenset({INGRESS, EGRESS}))
     try:
         policy = replace(policy, pods=label_selector_of(spec.get("podSelector") or {}))
@@ -227,7 +227,7 @@ def _port(port: Object) -> Port:
 
 def pod_of(obj: Object) -> Pod | None:
     """Return a pod as policies see it; None where they do not: on the node's network, or with its containers ended."""
-    spec, status, metadata = obj.get("spec") or {}, obj.get("status") or {}, obj["metadata"]
+    spec, status, metadata = spec_of(obj), status_of(obj), obj["metadata"]
     if spec.get("hostNetwork") or status.get("phase") in ("Succeeded", "Failed"):
         return None
     annotations = metadata.get("annotations") or {}

@@ -27,7 +27,7 @@ from moorings_core.network.peers import facts
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, NotFound, reason_of
 from moorings_core.ports.network import Attachment, NetworkError
-from moorings_core.ports.objects import Key, Object, key_of, labels_of
+from moorings_core.ports.objects import Key, Object, key_of, labels_of, resource_version_of
 from moorings_core.ports.simulation import REAL_NODES
 
 from .audit import is_audited
@@ -410,7 +410,7 @@ class PolicyEnforcer:
             if self._take("cluster policy", policy, self.cluster_policies.items.get(key_of(policy))):
                 self._set_cluster_policy(key_of(policy), policy)
         if answer.namespace and self._take("namespace", answer.namespace, self._namespaces.items.get(key_of(answer.namespace))):
-            self._compiler.set_namespace(key_of(answer.namespace).name, answer.namespace["metadata"].get("labels") or {})
+            self._compiler.set_namespace(key_of(answer.namespace).name, labels_of(answer.namespace))
 
     def _take(self, kind: str, obj: Object, known: Object | None) -> bool:
         """Whether an object that was read directly is ahead of its watch; if so, it overrides the watch for a while."""
@@ -454,7 +454,7 @@ class PolicyEnforcer:
             self._compiler.set_pod(key, new["pod"] if new else None)
 
     def _namespace_news(self, old: Object | None, new: Object | None) -> None:
-        labels = (new["metadata"].get("labels") or {}) if new else None
+        labels = labels_of(new) if new else None
         if not self._is_late("namespace", _key(old, new), new):
             self._compiler.set_namespace(_key(old, new).name, labels)
 
@@ -484,7 +484,7 @@ def _identity(node: Object) -> tuple[object, ...]:
 
 
 def _version(obj: Object) -> int:
-    return int(obj["metadata"]["resourceVersion"])
+    return int(resource_version_of(obj))
 
 
 def _trimmed(obj: Object) -> Object:

@@ -153,8 +153,6 @@ RESERVED_DESCRIPTORS = 64
 MAX_ENV_FILE_BYTES = 1024 * 1024
 """A file with variables for a container (fileKeyRef). Upstream takes files of any size with lines of 64 KiB"""
 
-MAX_WEBSOCKET_FRAME_BYTES = 32 * 1024 * 1024
-"""One WebSocket frame"""
 
 MAX_AUDIT_MESSAGE_LENGTH = 4096
 """Characters of one error message in the audit log, and of one of its causes; upstream writes them whole"""

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from moorings_core.base.limits import MAX_PLANNED_PODS
 from moorings_core.client import resources as r
 from moorings_core.ports.errors import ApiError, Forbidden
-from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.ports.objects import Key, Object, Resource, key_of, name_of, namespace_of, uid_of
 
 from . import workloads
 from .errors import BadInput
@@ -58,7 +58,7 @@ class Applier:
             self._made.daemons += await self._admitted(list(workloads.daemon_pods(owner, new)), owner)
         for each in sorted(rollouts, key=lambda each: not each.ending):  # those that replace pods before the quotas are there
             if not each.ending:
-                await self._copy_quotas(each.owner["metadata"]["namespace"])
+                await self._copy_quotas(namespace_of(each.owner))
             self._made.pods += await self._admitted(each.new, each.owner)
             self._made.ending += each.ending
         return self._made
@@ -84,13 +84,13 @@ class Applier:
             for manifest in given[resource]:
                 await self._add_setting(resource, manifest)
             for each in self._cluster[resource] if resource in (r.NAMESPACES, *POLICIES) else ():
-                if (each["metadata"]["name"] if resource == r.NAMESPACES else key_of(each).namespace) in used | {""}:
+                if (name_of(each) if resource == r.NAMESPACES else key_of(each).namespace) in used | {""}:
                     await self._api.copy(resource, each)
             if resource == r.NAMESPACES:
                 await self._add_missing_namespaces(used - {""})
 
     async def _add_missing_namespaces(self, used: set[str]) -> None:
-        known = {each["metadata"]["name"] for each in (*self._cluster[r.NAMESPACES], *self._made.objects[r.NAMESPACES])}
+        known = {name_of(each) for each in (*self._cluster[r.NAMESPACES], *self._made.objects[r.NAMESPACES])}
         for name in sorted(used - known):
             self._made.notes.append(f"The namespace {name} does not exist yet.")
             await self._api.namespace(name)
@@ -172,5 +172,5 @@ class Applier:
 
 def _like(pod: Object, first: Object, admitted: Object) -> Object:
     own = {name: value for name, value in pod["spec"].items() if value != first["spec"].get(name)}
-    metadata = admitted["metadata"] | pod["metadata"] | {"uid": f"{admitted['metadata']['uid']}-{pod['metadata']['name']}"}
+    metadata = admitted["metadata"] | pod["metadata"] | {"uid": f"{uid_of(admitted)}-{name_of(pod)}"}
     return admitted | {"metadata": metadata, "spec": admitted["spec"] | own}

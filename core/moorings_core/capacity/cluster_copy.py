@@ -17,7 +17,7 @@ from moorings_core.kubernetes.scheduler.framework import Rejected
 from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
 from moorings_core.kubernetes.scheduler.volumes.find_matching_volumes import NO_PROVISIONER, SELECTED_NODE
 from moorings_core.kubernetes.scheduler.volumes.volume_binding import BOUND, is_bound
-from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.ports.objects import Key, Object, Resource, annotations_of, key_of, name_of, namespace_of
 
 from . import workloads
 from .snapshot import Snapshot
@@ -51,7 +51,7 @@ class ShortGang(NamedTuple):
 
 def group_of(pod: Object) -> Key:
     """Return the key of a pod's PodGroup; its name is "" for none."""
-    return Key(pod["metadata"].get("namespace", ""), pod_group_name(pod))
+    return Key(namespace_of(pod), pod_group_name(pod))
 
 
 def short_gangs(waiting: Iterable[Object], every: Iterable[Object], groups: Mapping[Key, Object]) -> dict[Key, ShortGang]:
@@ -79,7 +79,7 @@ class ClusterCopy:
         self._pods = {key_of(pod): pod for pod in cluster[r.PODS] if is_active(pod)}
         self._placed: dict[Key, Fate] = {}
         self._queue: dict[Key, Fate] = {}
-        self._classes = {each["metadata"]["name"]: each for each in cluster[r.STORAGE_CLASSES]}
+        self._classes = {name_of(each): each for each in cluster[r.STORAGE_CLASSES]}
         self._claims = {key_of(each): each for each in cluster[r.PERSISTENT_VOLUME_CLAIMS]}
         self._groups = {key_of(each): each for each in cluster.get(r.POD_GROUPS, ())}
         self._read = set(scheduler.resources)
@@ -93,7 +93,7 @@ class ClusterCopy:
             self._groups |= {key_of(each): each for each in objects}
         for each in objects if resource in self._read else ():
             if resource == r.STORAGE_CLASSES:
-                self._classes[each["metadata"]["name"]] = each
+                self._classes[name_of(each)] = each
             self.scheduler.add(resource, [each])
 
     def add_claim(self, claim: Object) -> None:
@@ -220,4 +220,4 @@ def _turn(fate: Fate) -> tuple[bool, int]:
 
 
 def _annotated(obj: Object, name: str, value: str) -> Object:
-    return obj | {"metadata": obj["metadata"] | {"annotations": (obj["metadata"].get("annotations") or {}) | {name: value}}}
+    return obj | {"metadata": obj["metadata"] | {"annotations": {**annotations_of(obj), name: value}}}

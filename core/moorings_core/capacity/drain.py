@@ -13,7 +13,7 @@ from moorings_core.base.scheme.selectors import LabelSelector, from_label_select
 from moorings_core.client.resources import NODES
 from moorings_core.kubernetes.controllers import pods
 from moorings_core.kubernetes.controllers.controller_ref import controller_of
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, labels_of, spec_of, status_of
 
 from .cluster_copy import ClusterCopy, Fate
 
@@ -34,7 +34,7 @@ def remove(copy: ClusterCopy, name: str) -> None:
 
 def cordon(copy: ClusterCopy, node: Object) -> None:
     """Keep new pods off a node."""
-    spec = node.get("spec") or {}
+    spec = spec_of(node)
     copy.add(NODES, [node | {"spec": spec | {"unschedulable": True, "taints": [*(spec.get("taints") or ()), CORDON]}}])
 
 
@@ -48,7 +48,7 @@ class Drain:
 
     def __init__(self, copy: ClusterCopy, budgets: Sequence[Object]) -> None:
         self._copy, self._budgets = copy, defaultdict[str, list[tuple[LabelSelector, Object]]](list)
-        self._allowed = {key_of(each): (each.get("status") or {}).get("disruptionsAllowed") or 0 for each in budgets}
+        self._allowed = {key_of(each): status_of(each).get("disruptionsAllowed") or 0 for each in budgets}
         for each in budgets:
             self._budgets[key_of(each).namespace].append((from_label_selector(each["spec"].get("selector")), each))
         self._replacements: list[tuple[Fate, Key]] = []
@@ -97,10 +97,10 @@ class Drain:
         return bool(placed)
 
     def _budgets_of(self, pod: Object) -> list[Object]:
-        return [each for selector, each in self._budgets[key_of(pod).namespace] if selector.matches(pod["metadata"].get("labels") or {})]
+        return [each for selector, each in self._budgets[key_of(pod).namespace] if selector.matches(labels_of(pod))]
 
 
 def _lets_unready_go(budget: Object) -> bool:
-    status = budget.get("status") or {}
+    status = status_of(budget)
     always = budget["spec"].get("unhealthyPodEvictionPolicy") == "AlwaysAllow"
     return bool(always or status.get("currentHealthy", 0) >= status.get("desiredHealthy", 0) > 0)

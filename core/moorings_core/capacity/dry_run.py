@@ -18,7 +18,7 @@ from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.cluster import ClusterConfig, ServerConfig
 from moorings_core.ports.errors import AlreadyExists
 from moorings_core.ports.feature_gates import GENERIC_WORKLOAD
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, namespace_of, status_of
 
 USER = User("what-if", (MASTERS,))
 KEPT = ("name", "generateName", "namespace", "labels", "annotations", "ownerReferences")
@@ -36,9 +36,7 @@ class DryRun:
         if resource == PODS:
             await self._service_account(given)
         context = Context(USER, WriteOptions(field_validation="Strict" if strict else "Ignore", dry_run=not keep))
-        made: Object = deep_copy(
-            await self._core.writer.create(self._core.kind(resource), given["metadata"].get("namespace", ""), given, context)
-        )
+        made: Object = deep_copy(await self._core.writer.create(self._core.kind(resource), namespace_of(given), given, context))
         made["metadata"].pop("managedFields", None)
         return made
 
@@ -47,7 +45,7 @@ class DryRun:
         with suppress(AlreadyExists):
             metadata = (await self.create(resource, obj, strict=False))["metadata"]
             if resource == RESOURCE_QUOTAS:
-                status = {"status": obj.get("status") or {}}
+                status = {"status": status_of(obj)}
                 await self._client.patch(resource, metadata["name"], metadata["namespace"], status, subresource="status")
 
     async def namespace(self, name: str) -> None:
@@ -57,7 +55,7 @@ class DryRun:
     async def _service_account(self, pod: Object) -> None:
         spec = pod["spec"] if isinstance(pod.get("spec"), dict) else {}
         name = spec.get("serviceAccountName") or spec.get("serviceAccount") or "default"
-        await self.copy(SERVICE_ACCOUNTS, {"metadata": {"name": name, "namespace": pod["metadata"]["namespace"]}})
+        await self.copy(SERVICE_ACCOUNTS, {"metadata": {"name": name, "namespace": namespace_of(pod)}})
 
 
 @asynccontextmanager

@@ -18,7 +18,7 @@ from moorings_core.base.values.names import HUGE_PAGES
 from moorings_core.base.values.taints import TAINT
 from moorings_core.kubernetes.scheduler.state.pod_resources import CPU, MEMORY, PODS, STORAGE
 from moorings_core.ports.node import RECLAIMED
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of, name_of
 
 from . import trace_values
 from .errors import BadInput
@@ -37,7 +37,7 @@ class NewNode(NamedTuple):
 
 def node_named(name: str, nodes: Sequence[Object]) -> Object:
     """Return a node. Raises BadInput."""
-    by_name = {node["metadata"]["name"]: node for node in nodes}
+    by_name = {name_of(node): node for node in nodes}
     if name not in by_name:
         raise BadInput(f"no node {name!r}" + (f"; did you mean {near}?" if (near := nearest(name, by_name)) else ""))
     return by_name[name]
@@ -45,7 +45,7 @@ def node_named(name: str, nodes: Sequence[Object]) -> Object:
 
 def chosen(text: str, nodes: Sequence[Object], random: Random) -> list[str]:
     """Return the names of so many nodes, or of a share (rounded up), at random; or of those that a label selector selects."""
-    names = sorted(node["metadata"]["name"] for node in nodes)
+    names = sorted(name_of(node) for node in nodes)
     if number := re.fullmatch(r"(\d{1,9})|(\d{1,3}(?:\.\d{1,6})?) ?%", text, re.ASCII):
         count = int(number[1]) if number[1] else math.ceil(Fraction(number[2]) * len(names) / 100)
         if count > len(names):
@@ -55,7 +55,7 @@ def chosen(text: str, nodes: Sequence[Object], random: Random) -> list[str]:
         return [text]
     try:
         selector = parse_labels(text)
-        found = [node["metadata"]["name"] for node in nodes if selector and selector.matches(node["metadata"].get("labels") or {})]
+        found = [name_of(node) for node in nodes if selector and selector.matches(labels_of(node))]
     except ValueError:
         found = []
     if not found:
@@ -65,14 +65,14 @@ def chosen(text: str, nodes: Sequence[Object], random: Random) -> list[str]:
 
 def added(texts: Sequence[str], nodes: Sequence[Object]) -> list[NewNode]:
     """Return the nodes of options such as 20,cpu=64; they are named new-1, new-2 and so on. Raises BadInput."""
-    taken, found = {node["metadata"]["name"] for node in nodes}, list[NewNode]()
+    taken, found = {name_of(node) for node in nodes}, list[NewNode]()
     names = (name for number in itertools.count(1) if (name := f"new-{number}") not in taken)
     for text in texts:
         try:
             count, settings = _parsed(text, MAX_PLANNED_NODES - len(found))
             models = [node_named(name, nodes) for key, name in settings if key == "like"] or _most_common(nodes)
             for model in itertools.islice(itertools.cycle(models), count):
-                found.append(NewNode(_copy(model, next(names), settings), model["metadata"]["name"]))
+                found.append(NewNode(_copy(model, next(names), settings), name_of(model)))
         except ValueError as error:
             raise BadInput(f"--add-nodes {text}: {error}") from None
     return found
@@ -102,7 +102,7 @@ def _taints(node: Object) -> list[Object]:
 
 def _copy(model: Object, name: str, settings: Sequence[tuple[str, str]]) -> Object:
     """A label whose value is the model's name, as the topology key of a local storage driver, gets the new name."""
-    labels = {key: name if value == model["metadata"]["name"] else value for key, value in (model["metadata"].get("labels") or {}).items()}
+    labels = {key: name if value == name_of(model) else value for key, value in labels_of(model).items()}
     has = {key: value for key, value in (model.get("status", {}).get("allocatable") or {}).items() if not key.startswith(RECLAIMED)}
     taints = _taints(model)
     for key, value in settings:

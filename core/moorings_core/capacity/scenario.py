@@ -14,7 +14,7 @@ from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
 from moorings_core.kubernetes.scheduler.profiles.profile import Profile
 from moorings_core.kubernetes.scheduler.state.node_info import NodeInfoTable
 from moorings_core.kubernetes.scheduler.state.pod_resources import CPU, MEMORY
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, key_of, name_of
 
 from . import drain, node_changes
 from .additions import Additions, Applier
@@ -57,15 +57,15 @@ async def answer(scenario: Scenario, cluster: Snapshot, profiles: Sequence[Profi
     begun, nodes = time.perf_counter(), cluster[r.NODES]
     new, removed = node_changes.added(scenario.add_nodes, nodes), _removed(scenario, nodes)
     drained = [node_changes.node_named(name, nodes) for name in dict.fromkeys(scenario.drain) if name not in removed]
-    staying = [node for node in nodes if node["metadata"]["name"] not in removed]
+    staying = [node for node in nodes if name_of(node) not in removed]
     additions = await _additions(scenario, cluster, staying, [each.node for each in new])
     admitted = time.perf_counter()
     copy = ClusterCopy(OfflineScheduler(profiles, seed=scenario.seed), cluster)
     before, copied = _requests(copy.scheduler.nodes), time.perf_counter()
     _change(copy, cluster, additions, new, removed, drained)
     _enqueue(copy, cluster, additions, profiles, removed)
-    drain.Drain(copy, cluster[r.POD_DISRUPTION_BUDGETS]).run(names := [node["metadata"]["name"] for node in drained])
-    changed = {"added": [each.node["metadata"]["name"] for each in new], "removed": sorted(removed), "drained": names}
+    drain.Drain(copy, cluster[r.POD_DISRUPTION_BUDGETS]).run(names := [name_of(node) for node in drained])
+    changed = {"added": [name_of(each.node) for each in new], "removed": sorted(removed), "drained": names}
     seconds = {"admit": admitted - begun, "copy": copied - admitted, "decide": time.perf_counter() - copied}
     return Answer(copy.fates, before, _requests(copy.scheduler.nodes), changed, additions.notes, seconds)
 
@@ -73,7 +73,7 @@ async def answer(scenario: Scenario, cluster: Snapshot, profiles: Sequence[Profi
 def _removed(scenario: Scenario, nodes: Sequence[Object]) -> set[str]:
     random, removed = Random(scenario.seed), set[str]()
     for text in scenario.remove_nodes:
-        removed.update(node_changes.chosen(text, [node for node in nodes if node["metadata"]["name"] not in removed], random))
+        removed.update(node_changes.chosen(text, [node for node in nodes if name_of(node) not in removed], random))
     return removed
 
 
@@ -89,9 +89,9 @@ async def _additions(scenario: Scenario, cluster: Snapshot, staying: Sequence[Ob
 def _change(
     copy: ClusterCopy, cluster: Snapshot, additions: Additions, new: Sequence[NewNode], removed: set[str], drained: Sequence[Object]
 ) -> None:
-    drivers = {each["metadata"]["name"]: each for each in cluster[r.CSI_NODES]}
+    drivers = {name_of(each): each for each in cluster[r.CSI_NODES]}
     copy.add(r.NODES, (each.node for each in new))
-    copy.add(r.CSI_NODES, (drivers[model] | {"metadata": {"name": node["metadata"]["name"]}} for node, model in new if model in drivers))
+    copy.add(r.CSI_NODES, (drivers[model] | {"metadata": {"name": name_of(node)}} for node, model in new if model in drivers))
     for resource, objects in additions.objects.items():
         copy.add(resource, objects)
     for claim in additions.objects[r.PERSISTENT_VOLUME_CLAIMS]:

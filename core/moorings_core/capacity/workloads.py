@@ -8,7 +8,7 @@ from typing import NamedTuple
 from moorings_core.client import resources as r
 from moorings_core.kubernetes.controllers import daemonset_pods, deployment_revisions, pods, statefulset_pods
 from moorings_core.kubernetes.controllers.controller_ref import controller_of
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, key_of, name_of, namespace_of, uid_of
 
 from .snapshot import Snapshot
 
@@ -27,10 +27,10 @@ class Rollout(NamedTuple):
 def rollout(workload: Object, replicas: int | None, cluster: Snapshot, nodes: Sequence[Object]) -> Rollout:
     """Return what applying a workload with its defaults comes to; pods whose template stays the same stay."""
     owner, present = _owner(workload, cluster), _present(workload, cluster)
-    same = [pod for pod in present if (controller_of(pod) or {}).get("uid") == owner["metadata"]["uid"]]
+    same = [pod for pod in present if (controller_of(pod) or {}).get("uid") == uid_of(owner)]
     if workload["kind"] == "DaemonSet":
         has_one = {daemonset_pods.node_of(pod) for pod in same}
-        kept, new = same, list(daemon_pods(owner, [node for node in nodes if node["metadata"]["name"] not in has_one]))
+        kept, new = same, list(daemon_pods(owner, [node for node in nodes if name_of(node) not in has_one]))
     else:
         kept, new = _scaled(owner, same, size_of(workload) if replicas is None else replicas)
     staying = set(map(key_of, kept))
@@ -48,17 +48,17 @@ def size_of(workload: Object) -> int:
 
 def daemon_pods(owner: Object, nodes: Sequence[Object]) -> Iterator[Object]:
     """Yield the pods of a DaemonSet for those of the nodes that should run one."""
-    for name in (node["metadata"]["name"] for node in nodes if daemonset_pods.may_run(owner, node)[0]):
-        yield _named(daemonset_pods.pod_for(owner, name, _revision(owner)), f"{owner['metadata']['name']}-{name}")
+    for name in (name_of(node) for node in nodes if daemonset_pods.may_run(owner, node)[0]):
+        yield _named(daemonset_pods.pod_for(owner, name, _revision(owner)), f"{name_of(owner)}-{name}")
 
 
 def claims_of(pod: Object, owner: Object | None = None) -> Iterator[tuple[str, Object]]:
     """Yield the name and the template of each claim that is made for a pod: by its StatefulSet, or for an ephemeral volume."""
     for template in (owner or {}).get("spec", {}).get("volumeClaimTemplates") or ():
-        yield f"{template['metadata']['name']}-{pod['metadata']['name']}", template
+        yield f"{name_of(template)}-{name_of(pod)}", template
     for volume in pod["spec"].get("volumes") or ():
         if "ephemeral" in volume:
-            yield f"{pod['metadata']['name']}-{volume['name']}", volume["ephemeral"]["volumeClaimTemplate"]
+            yield f"{name_of(pod)}-{volume['name']}", volume["ephemeral"]["volumeClaimTemplate"]
 
 
 def _job(workload: Object) -> Object:
@@ -75,7 +75,7 @@ def _owner(workload: Object, cluster: Snapshot) -> Object:
     if workload["kind"] != "Deployment":
         return workload
     made = deployment_revisions.new_set(workload, deployment_revisions.split_replica_sets(workload, ()))
-    return made | {"metadata": made["metadata"] | {"uid": f"{workload['metadata']['uid']}-set"}}
+    return made | {"metadata": made["metadata"] | {"uid": f"{uid_of(workload)}-set"}}
 
 
 def _controllers(workload: Object, cluster: Snapshot) -> list[Object]:
@@ -86,23 +86,23 @@ def _controllers(workload: Object, cluster: Snapshot) -> list[Object]:
 
 def _belongs(obj: Object, workload: Object) -> bool:
     reference, (namespace, name) = controller_of(obj) or {}, key_of(workload)
-    return (obj["metadata"]["namespace"], reference.get("kind"), reference.get("name")) == (namespace, workload["kind"], name)
+    return (namespace_of(obj), reference.get("kind"), reference.get("name")) == (namespace, workload["kind"], name)
 
 
 def _present(workload: Object, cluster: Snapshot) -> list[Object]:
-    namespace = workload["metadata"]["namespace"]
-    active = [pod for pod in cluster[r.PODS] if pod["metadata"]["namespace"] == namespace and pods.is_active(pod)]
+    namespace = namespace_of(workload)
+    active = [pod for pod in cluster[r.PODS] if namespace_of(pod) == namespace and pods.is_active(pod)]
     if workload["kind"] == "Pod":
         return [pod for pod in active if key_of(pod) == key_of(workload)]
     if workload["kind"] != "Deployment":
         return [pod for pod in active if _belongs(pod, workload)]
-    sets = {each["metadata"]["uid"] for each in _controllers(workload, cluster)}
+    sets = {uid_of(each) for each in _controllers(workload, cluster)}
     return [pod for pod in active if (controller_of(pod) or {}).get("uid") in sets]
 
 
 def _scaled(owner: Object, same: Sequence[Object], size: int) -> tuple[list[Object], list[Object]]:
     """Return the pods that stay, and the new ones. Those are named NAME-new-N, where the API would choose a name."""
-    name = owner["metadata"]["name"]
+    name = name_of(owner)
     if owner["kind"] == "Pod":
         return [], [_named(owner, name if size == 1 else f"{name}-new-{number}") for number in range(size)]
     template = owner["spec"]["template"]

@@ -12,6 +12,7 @@ import click
 from moorings_core.base.terminal.progress import say
 from moorings_core.base.terminal.signals import ended_by_signals
 from moorings_core.ports.losses import Waiver
+from moorings_core.ports.objects import name_of
 
 from .cluster_options import ChosenCluster, Verb, with_cluster
 from .option_types import Seconds, WholeSeconds
@@ -199,7 +200,7 @@ async def _swap(client: HttpClient, cluster: ChosenCluster, spec: Spec, review: 
         return
     started = time.monotonic()
     if not wait:
-        review.report(f"backendswap/{(await create_swap(client, spec))['metadata']['name']}")
+        review.report(f"backendswap/{name_of(await create_swap(client, spec))}")
         return
     status = await swapping.follow(client, spec, say)
     absent = swapping.absent_nodes(status)

@@ -8,6 +8,8 @@ from pathlib import Path
 
 import click
 
+from moorings_core.ports.objects import name_of
+
 from .options import OUTPUT
 
 DIRECTORY = click.Path(exists=True, file_okay=False, path_type=Path)
@@ -55,7 +57,7 @@ def scan(root: Path | None, data: Path | None, credentials: Path | None, output:
     if credentials or not kubeconfig.exists():
         kubeconfig = NodeCredentials(credentials or Path(agent.get("--credentials", installation.CLUSTER_FILE.parent))).kubeconfig
     result = with_client(kubeconfig, lambda client: scanning.scan(client, host))
-    rows = [{"name": volume["persistentVolume"]["metadata"]["name"], **volume} for volume in result["volumes"]]
+    rows = [{"name": name_of(volume["persistentVolume"]), **volume} for volume in result["volumes"]]
     show(output, result, rows, (*COLUMNS, "driver", "cluster", "name") if output == "wide" else COLUMNS)
     if output in ("table", "wide"):
         say(f"drivers asked on this host: {', '.join(driver['name'] for driver in result['drivers']) or 'none'}")

@@ -17,7 +17,7 @@ import orjson
 
 from moorings_core.ports.client import Client, ObjectList, Patch, PatchType, WatchEvent, Write
 from moorings_core.ports.errors import ApiError, Conflict
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, annotations_of, resource_version_of, status_of
 
 from .resources import SERVICES
 
@@ -30,13 +30,13 @@ ATTEMPTS = 5
 
 def ingress_of(service: Object) -> list[Object]:
     """Return status.loadBalancer.ingress."""
-    return list(((service.get("status") or {}).get("loadBalancer") or {}).get("ingress") or ())
+    return list((status_of(service).get("loadBalancer") or {}).get("ingress") or ())
 
 
 def addresses_by_cloud(service: Object) -> dict[str, list[Object]]:
     """Return the addresses in a Service's status by cloud, as far as its annotation names one."""
     try:
-        found = orjson.loads((service["metadata"].get("annotations") or {}).get(ADDRESSES) or "{}")
+        found = orjson.loads(annotations_of(service).get(ADDRESSES) or "{}")
         present = ingress_of(service)
         divided = {str(cloud): [entry for entry in present if entry in entries] for cloud, entries in found.items()}
     except (ValueError, AttributeError, TypeError):  # somebody has edited it
@@ -46,19 +46,19 @@ def addresses_by_cloud(service: Object) -> dict[str, list[Object]]:
 
 def is_left(service: Object, cloud: str) -> bool:
     """Whether a cloud is to give a Service up."""
-    return cloud in str((service["metadata"].get("annotations") or {}).get(LEFT) or "").split(",")
+    return cloud in str(annotations_of(service).get(LEFT) or "").split(",")
 
 
 def seen_by(service: Object, cloud: str, *, leaving: bool) -> Object:
     """Return a Service as a cloud sees it; leaving: the cloud is being left, so it gets no Service that it does not serve. Pure."""
-    annotations = service["metadata"].get("annotations") or {}
+    annotations = annotations_of(service)
     if not leaving and ADDRESSES not in annotations:
         return service
     own, spec = addresses_by_cloud(service).get(cloud, []), service["spec"]
     if leaving and spec.get("type") == "LoadBalancer" and (not own or is_left(service, cloud)):
         spec = {**spec, "type": "ClusterIP"}  # with its class: a Service of another controller stays one
     rest = {name: value for name, value in annotations.items() if name not in (ADDRESSES, LEFT)}
-    status = {**(service.get("status") or {}), "loadBalancer": {"ingress": own} if own else {}}
+    status = {**status_of(service), "loadBalancer": {"ingress": own} if own else {}}
     return {**service, "metadata": {**service["metadata"], "annotations": rest}, "spec": spec, "status": status}
 
 
@@ -103,7 +103,7 @@ class CloudView:
         stored = await self._client.get(SERVICES, metadata["name"], metadata["namespace"])
         if self._seen(SERVICES, stored) is stored:
             return await self._client.update(SERVICES, obj, subresource=subresource)
-        hidden = {name: value for name, value in (stored["metadata"].get("annotations") or {}).items() if name in (ADDRESSES, LEFT)}
+        hidden = {name: value for name, value in annotations_of(stored).items() if name in (ADDRESSES, LEFT)}
         whole = {**obj, "metadata": {**metadata, "annotations": {**(metadata.get("annotations") or {}), **hidden}}, "spec": stored["spec"]}
         divided = self._divided(stored, ingress_of(obj), whole)
         return self._seen(SERVICES, await self._client.update(SERVICES, divided, subresource=subresource))
@@ -119,7 +119,7 @@ class CloudView:
         subresource: str = "",
     ) -> Object:
         """Change part of an object; addresses of other clouds stay in a Service's status."""
-        written = (patch.get("status") or {}).get("loadBalancer") if isinstance(patch, Mapping) and resource == SERVICES else None
+        written = status_of(patch).get("loadBalancer") if isinstance(patch, Mapping) and resource == SERVICES else None
         if written is None:
             return self._seen(resource, await self._client.patch(resource, name, namespace, patch, type=type, subresource=subresource))
         assert isinstance(patch, dict)
@@ -130,7 +130,7 @@ class CloudView:
             whole = self._divided(stored, written.get("ingress") or [], patch)
             versioned = "resourceVersion" in (patch.get("metadata") or {})
             if not versioned:
-                whole["metadata"]["resourceVersion"] = stored["metadata"]["resourceVersion"]
+                whole["metadata"]["resourceVersion"] = resource_version_of(stored)
             try:
                 return self._seen(SERVICES, await self._client.patch(SERVICES, name, namespace, whole, type=type, subresource=subresource))
             except Conflict:
@@ -178,7 +178,7 @@ class CloudView:
         mine = [{"ipMode": "VIP", **entry} if entry.get("ip") else entry for entry in own]
         divided = others | ({self._cloud: mine} if mine else {})
         together = [*mine, *(entry for entries in others.values() for entry in entries if entry not in mine)]
-        metadata, status = change.get("metadata") or {}, change.get("status") or {}
+        metadata, status = change.get("metadata") or {}, status_of(change)
         annotations = {**(metadata.get("annotations") or {}), ADDRESSES: orjson.dumps(divided).decode()}
         return {
             **change,

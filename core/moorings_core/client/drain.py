@@ -17,7 +17,7 @@ from moorings_core.base.component_helpers.workload_health import owner_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Conflict, Forbidden, MooringsError, NotFound, TooManyRequests
 from moorings_core.ports.losses import Loss, Waiver
-from moorings_core.ports.objects import Key, Object, key_of, name_of, uid_of
+from moorings_core.ports.objects import Key, Object, key_of, name_of, namespace_of, uid_of
 
 from .drain_health import forget_baseline, note_baseline
 from .health import HealthCheck, Unhealthy
@@ -51,7 +51,7 @@ def plan(node: str, pods: Sequence[Object], volumes: Sequence[Object]) -> Plan:
         if node in pinned_values(volume):
             claim = volume["spec"].get("claimRef", {})
             of_claim = f" of claim {claim['namespace']}/{claim['name']}" if claim else ""
-            losses.append(f"volume {volume['metadata']['name']}{of_claim}, whose data is on this node")
+            losses.append(f"volume {name_of(volume)}{of_claim}, whose data is on this node")
     return Plan(tuple(movable), tuple(losses))
 
 
@@ -231,7 +231,7 @@ async def _is_gone(client: Client, pod: Object) -> bool:
         found = await client.get(PODS, metadata["name"], metadata["namespace"])
     except NotFound:
         return True
-    return bool(found["metadata"]["uid"] != metadata["uid"])  # a StatefulSet's next one
+    return bool(uid_of(found) != metadata["uid"])  # a StatefulSet's next one
 
 
 async def cordon(client: Client, node: str) -> bool:
@@ -252,4 +252,4 @@ async def uncordon(client: Client, node: str) -> None:
 
 def pod_name(pod: Object) -> str:
     """Return NAMESPACE/NAME."""
-    return f"{pod['metadata']['namespace']}/{pod['metadata']['name']}"
+    return f"{namespace_of(pod)}/{name_of(pod)}"

@@ -20,7 +20,7 @@ from moorings_core.base.bounded_cache import BoundedCache
 from moorings_core.base.log import get_logger
 from moorings_core.ports.client import Client, Create
 from moorings_core.ports.errors import ApiError, Forbidden, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from .resources import EVENTS
 
@@ -146,7 +146,7 @@ class EventRecorder:
             results = {}
         for entry, key, _ in named:
             if isinstance(created := results.pop(key, None), dict):
-                self._known[key] = _Series(created["metadata"]["name"], 1)
+                self._known[key] = _Series(name_of(created), 1)
             else:
                 await self._write(entry)
 
@@ -202,7 +202,7 @@ class EventRecorder:
     async def _create(self, entry: _Entry, message: str) -> _Series:
         event = self._event(entry, message)
         await self._client.create(EVENTS, event)
-        return _Series(event["metadata"]["name"], 1)
+        return _Series(name_of(event), 1)
 
     def _event(self, entry: _Entry, message: str) -> Object:
         name, when = f"{entry.about['name'][:MAX_NAME].rstrip('.-')}.{time.time_ns():x}", _stamp(entry.when)

@@ -305,4 +305,4 @@ def _as_it_is(obj: Any) -> Any:
 
 
 def _version(obj: Object) -> str:
-    return str(obj["metadata"]["resourceVersion"])
+    return str(obj["metadata"]["resourceVersion"])  # hot path

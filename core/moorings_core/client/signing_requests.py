@@ -5,7 +5,7 @@ from __future__ import annotations
 import base64
 
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 from .resources import CERTIFICATE_SIGNING_REQUESTS
 
@@ -16,7 +16,7 @@ async def certificate_for(client: Client, request: Object) -> bytes:
     async for event in client.watch(
         CERTIFICATE_SIGNING_REQUESTS, since=metadata["resourceVersion"], fields=f"metadata.name={metadata['name']}"
     ):
-        status = event.object.get("status") or {}
+        status = status_of(event.object)
         if status.get("certificate"):
             return base64.b64decode(status["certificate"])
         for condition in status.get("conditions") or ():

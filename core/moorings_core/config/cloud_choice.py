@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from moorings_core.ports.cluster import CloudConfig
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 
 from .cluster_map import FILE as FILE
 from .cluster_map import NAME as NAME
@@ -44,7 +44,7 @@ def read_choice(found: Object | None) -> CloudChoice:
     """Return what the ConfigMap says. An annotation that can't be read counts as absent."""
     if found is None:
         return CloudChoice()
-    annotations = found["metadata"].get("annotations") or {}
+    annotations = annotations_of(found)
     in_use, leaving = (_read(annotations.get(name)) for name in (IN_USE, LEAVING))
     return CloudChoice(
         _cloud(in_use),

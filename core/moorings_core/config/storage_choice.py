@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from moorings_core.ports.cluster import StorageConfig
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 
 from .backends import installed
 
@@ -31,7 +31,7 @@ def drivers(storage: Sequence[StorageConfig], kept: Drivers) -> Drivers:
 def kept_drivers(found: Object) -> Drivers:
     """Return what the ConfigMap's annotation says; one that can't be read counts as absent."""
     try:
-        return {str(name): dict(given) for name, given in json.loads((found["metadata"].get("annotations") or {}).get(KEPT, "{}")).items()}
+        return {str(name): dict(given) for name, given in json.loads(annotations_of(found).get(KEPT, "{}")).items()}
     except (ValueError, TypeError, AttributeError):
         return {}
 

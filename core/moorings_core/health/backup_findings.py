@@ -10,7 +10,7 @@ from datetime import datetime
 from moorings_core.base.component_helpers.volume_marks import awaits_data
 from moorings_core.base.monitoring.health_topics import Topic
 from moorings_core.ports.findings import Finding
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, name_of, namespace_of, resource_version_of, status_of
 from moorings_core.volumes.controllers.backups.schedules import overdue_message, overdue_time
 from moorings_core.volumes.volume_backups import FAILED, is_finished, repository_key
 
@@ -42,7 +42,7 @@ def _waiting(claim: Object) -> Finding:
 
 def _damaged(repositories: Collection[Object]) -> Iterator[Finding]:
     for repository in repositories:
-        if count := (repository.get("status") or {}).get("damaged"):
+        if count := status_of(repository).get("damaged"):
             namespace, name = key_of(repository)
             advice = f"back up again, then delete those that stay damaged: moorings volume backups -n {namespace} --from {name}"
             yield Finding.failed(AREA, f"{repository['spec']['url']} has lost data of {count} backups", advice)
@@ -62,9 +62,7 @@ def _remarks(backups: Sequence[Object]) -> Iterator[Finding]:
 
 def _finished(backups: Sequence[Object]) -> list[Object]:
     """Return the finished backups in the order of their ends."""
-    return sorted(
-        filter(is_finished, backups), key=lambda each: (each["status"]["completionTime"], int(each["metadata"]["resourceVersion"]))
-    )
+    return sorted(filter(is_finished, backups), key=lambda each: (each["status"]["completionTime"], int(resource_version_of(each))))
 
 
 def _failures(backups: Sequence[Object], repositories: Collection[Key], claims: Collection[Key]) -> Iterator[Finding]:
@@ -73,8 +71,8 @@ def _failures(backups: Sequence[Object], repositories: Collection[Key], claims: 
     If that repository is no longer connected, a later backup to any other one takes its place.
     """
     finished = _finished(backups)
-    last = {(each["metadata"]["namespace"], each["spec"]["claimName"], each["spec"]["repositoryName"]): each for each in finished}
-    newest = {(each["metadata"]["namespace"], each["spec"]["claimName"]): each for each in finished}
+    last = {(namespace_of(each), each["spec"]["claimName"], each["spec"]["repositoryName"]): each for each in finished}
+    newest = {(namespace_of(each), each["spec"]["claimName"]): each for each in finished}
     for (namespace, claim, repository), backup in sorted(last.items()):
         is_connected = repository_key(backup) in repositories
         if not is_connected and backup is not newest[namespace, claim]:
@@ -83,7 +81,7 @@ def _failures(backups: Sequence[Object], repositories: Collection[Key], claims: 
         again = f"moorings volume backup {claim} -n {namespace} --to {repository if is_connected else 'ADDRESS'}"
         if "set" in backup["spec"] or "repositoryNamespace" in backup["spec"]:
             again = "repeat the command that took it"
-        dismissal = f"kubectl -n {namespace} delete volumebackup {backup['metadata']['name']}"
+        dismissal = f"kubectl -n {namespace} delete volumebackup {name_of(backup)}"
         if status.get("reason") == "SetFailed":  # the backup that caused it has a finding
             continue
         if status["phase"] == FAILED:
@@ -119,6 +117,6 @@ def _command_of(schedule: Object) -> str:
         selection = ["--pod", spec["podName"]]
     else:
         selection = spec.get("claimNames") or [spec["claimName"]]
-    words = [*selection, "-n", schedule["metadata"]["namespace"], "--to", spec["repositoryName"], "--schedule", spec["schedule"]]
+    words = [*selection, "-n", namespace_of(schedule), "--to", spec["repositoryName"], "--schedule", spec["schedule"]]
     flags = [flag for field, flag in (("live", "--live"), ("trustTimestamps", "--trust-timestamps")) if spec.get(field)]
     return shlex.join(["moorings", "volume", "backup", *words, *flags])

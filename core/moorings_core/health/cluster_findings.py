@@ -14,11 +14,12 @@ from moorings_core.base.pki.validity import WARNING
 from moorings_core.client.problem_reports import node_problems
 from moorings_core.config import cloud_choice, cluster_map, value_checks
 from moorings_core.kubernetes.api.identity_lease import address_of, is_live, live_servers, status_of
+from moorings_core.ports import objects
 from moorings_core.ports.cloud import PENDING_REASON, ready_condition
 from moorings_core.ports.cluster import BackupsConfig
 from moorings_core.ports.findings import Finding
 from moorings_core.ports.node import FOLLOWS_SWAPS
-from moorings_core.ports.objects import Object, condition_of, key_of, name_of
+from moorings_core.ports.objects import Object, annotations_of, condition_of, key_of, name_of
 
 AGENT_LOG = "journalctl -u moorings-agent, on {}"
 SERVER_LOG = "journalctl -u moorings-server, on {}"
@@ -34,7 +35,7 @@ def some(names: Collection[str]) -> str:
 
 def version_of(node: Object) -> str:
     """Return the release of a node's agent, "" for a node of another kind. 0.3.0 is the first that declares FOLLOWS_SWAPS."""
-    status = node.get("status") or {}
+    status = objects.status_of(node)
     _, ours, suffix = (status.get("nodeInfo") or {}).get("kubeletVersion", "").partition("+moorings")
     if not ours:
         return ""
@@ -56,7 +57,7 @@ def servers(leases: Sequence[Object], now: datetime, expected: int = 0) -> Itera
             for component, message in status_of(lease).get("problems", {}).items():
                 yield _of_component("servers", component, f"{address}: {component}: {message}", SERVER_LOG.format(address))
         if address and address not in live:
-            forget = f"if it is permanently gone: kubectl -n kube-system delete lease {lease['metadata']['name']}"
+            forget = f"if it is permanently gone: kubectl -n kube-system delete lease {name_of(lease)}"
             yield Finding.failed(
                 "servers", f"{address} is silent since {lease['spec']['renewTime'][:19]}Z", f"{SERVER_LOG.format(address)}; {forget}"
             )
@@ -72,12 +73,12 @@ def store(backend: str, readiness: str, server: str) -> Iterator[Finding]:
 
 def nodes(found: Sequence[Object]) -> Iterator[Finding]:
     """Yield how many nodes are Ready, and what is wrong with each."""
-    states = [{c["type"]: c for c in (node.get("status") or {}).get("conditions") or ()} for node in found]
+    states = [{c["type"]: c for c in objects.status_of(node).get("conditions") or ()} for node in found]
     ready = sum(state.get("Ready", {}).get("status") == "True" for state in states)
     summary = f"{ready} of {len(found)} Ready"
     yield Finding("nodes", summary) if found else Finding.failed("nodes", summary, "moorings token create")
     for node, state in zip(found, states, strict=True):
-        name, annotations = node["metadata"]["name"], node["metadata"].get("annotations") or {}
+        name, annotations = name_of(node), annotations_of(node)
         if state.get("Ready", {}).get("status") != "True":
             advice = f"{AGENT_LOG.format(name)}; if its certificate has expired: moorings token create --node {name}"
             yield Finding.failed("nodes", f"{name} is not Ready: {state.get('Ready', {}).get('message', 'no status')}", advice)
@@ -151,7 +152,7 @@ def in_lab(finding: Finding) -> Finding:
 
 def cloud(backend: str, config_map: Object, server: str) -> Iterator[Finding]:
     """Yield why the configured cloud is not in use. The error of a swap that was reverted needs no attention."""
-    error = (config_map["metadata"].get("annotations") or {}).get(cloud_choice.ERROR, "")
+    error = annotations_of(config_map).get(cloud_choice.ERROR, "")
     if error.startswith(f"{backend}: "):
         yield Finding.failed("cloud", error, SERVER_LOG.format(server))
 

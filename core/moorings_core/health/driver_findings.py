@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import PROVISIONER
 from moorings_core.ports.findings import Finding
-from moorings_core.ports.objects import Object, annotation_of, condition_of, key_of, uid_of
+from moorings_core.ports.objects import Object, annotation_of, condition_of, key_of, resource_version_of, status_of, uid_of
 
 from .cluster_findings import some
 
@@ -53,7 +53,7 @@ def failing_calls(waiting: Mapping[str, Waiting], warnings: Sequence[Object], at
 
 def _last_warnings(waiting: Mapping[str, Waiting], warnings: Sequence[Object]) -> dict[str, str]:
     messages = {}
-    for event in sorted(warnings, key=lambda event: int(event["metadata"]["resourceVersion"])):
+    for event in sorted(warnings, key=lambda event: int(resource_version_of(event))):
         entry = waiting.get(event["involvedObject"].get("uid", ""))
         if entry and event.get("reason") == entry.reason:
             messages[f"{entry.kind} {key_of(entry.subject)}"] = event.get("message", "")
@@ -64,7 +64,7 @@ def _attachment_errors(attachments: Sequence[Object]) -> dict[str, str]:
     messages = {}
     for attachment in attachments:
         spec = attachment["spec"]
-        status = attachment.get("status") or {}
+        status = status_of(attachment)
         if error := status.get("detachError") or status.get("attachError"):
             messages[f"pv {spec['source'].get('persistentVolumeName')} on {spec['nodeName']}"] = error.get("message", "")
     return messages

@@ -22,7 +22,7 @@ from dataclasses import dataclass, field, replace
 from functools import lru_cache
 
 from moorings_core.ports.network import ACCEPTS, SENDS
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -174,7 +174,7 @@ def view_of(node: Object) -> NodeView:
     """
     metadata = node["metadata"]
     annotations = metadata.get("annotations") or {}
-    conditions = (node.get("status") or {}).get("conditions") or []
+    conditions = status_of(node).get("conditions") or []
     ready = next((str(c.get("status")) for c in conditions if c.get("type") == "Ready"), "False")
     announced = ACCEPTS in annotations
     live = ready == "True" or (ready == "False" and announced)

@@ -8,7 +8,7 @@ from moorings_core.base.addresses import parse_address
 from moorings_core.base.release import SECOND_VERSION
 from moorings_core.ports.gateway import RECOGNIZED, SOURCE_ADDRESSES
 from moorings_core.ports.network import ACCEPTS
-from moorings_core.ports.objects import Object, annotation_of, annotations_of
+from moorings_core.ports.objects import Object, annotation_of, annotations_of, status_of
 
 from . import peers
 
@@ -19,7 +19,7 @@ MAX_ADDRESSES = 2
 
 def recognizes_gateways(node: Object) -> bool:
     """Whether a node's policies know gateways by their source addresses. Those of earlier releases and other plugins don't."""
-    info = (node.get("status") or {}).get("nodeInfo") or {}
+    info = status_of(node).get("nodeInfo") or {}
     return annotations_of(node).keys() >= {ACCEPTS, RECOGNIZED} and not info.get("kubeletVersion", "").endswith(EARLIER_AGENTS)
 
 

@@ -7,7 +7,7 @@ from bisect import bisect_left
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from moorings_core.ports.network import ACCEPTS, SENDS, Peer, PeerChange, SelectiveTransport, Transport
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, status_of
 from moorings_core.ports.sites import SITE, has_site_label
 
 from .announcements import view_of
@@ -32,7 +32,7 @@ class PeerCache:
         node = new or old
         if node is None or facts(old) == facts(new):
             return False
-        self._changed[node["metadata"]["name"]] = new
+        self._changed[name_of(node)] = new
         return True
 
     async def update(
@@ -49,7 +49,7 @@ class PeerCache:
         before, known = table.own if table else None, dict[str, tuple[str, ...]]()
         if table is None or table.basis != basis or table.count_after(changed) != len(nodes):
             before, known = None, table.wrong if table else {}
-            table, changed = _PeerTable(mine, self._addresses, cluster), {node["metadata"]["name"]: node for node in nodes}
+            table, changed = _PeerTable(mine, self._addresses, cluster), {name_of(node): node for node in nodes}
         change = await asyncio.to_thread(table.update, own, changed) if changed else PeerChange()
         self._table = table
         self.newly_wrong = {name: words for name, words in table.newly_wrong.items() if known.get(name) != words} if changed else {}
@@ -146,7 +146,7 @@ def _rank(node: Object) -> Rank:
 
 def _trimmed(node: Object) -> Object:
     """Return what `resolve_peers` reads: the Node itself would stay in memory beside the informer's later version."""
-    status = node.get("status") or {}
+    status = status_of(node)
     metadata = {field: node["metadata"].get(field) for field in ("name", "creationTimestamp", "annotations")}
     metadata["labels"] = {SITE: node["metadata"]["labels"][SITE]} if has_site_label(node) else None
     ready = [{"type": "Ready", "status": each.get("status")} for each in status.get("conditions") or () if each.get("type") == "Ready"]

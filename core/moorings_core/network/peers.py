@@ -14,7 +14,7 @@ from functools import lru_cache
 from moorings_core.base.addresses import REMEMBERED, Address, Network, parse_address, parse_network
 from moorings_core.base.bounded_cache import memoize
 from moorings_core.ports.network import ACCEPTS, RANGES, VTEP_MAC, Peer
-from moorings_core.ports.objects import Object, annotation_of, annotations_of
+from moorings_core.ports.objects import Object, annotation_of, annotations_of, name_of, spec_of, status_of
 from moorings_core.ports.sites import nat_address, site_of
 
 from .announcements import view_of
@@ -51,14 +51,14 @@ class PeerView:
 def read(node: Object, addresses: Iterable[str] = ()) -> ParsedNode:
     """Return a Node as its peers see it; addresses where its status has none."""
     annotations = dict(annotations_of(node))
-    listed = (node.get("status") or {}).get("addresses") or []
+    listed = status_of(node).get("addresses") or []
     hosts = tuple(str(item.get("address")) for item in listed if item.get("type") == "InternalIP")
     found, ranges, mac, wrong = _parsed(hosts, tuple(_ranges(node)), str(annotations.pop(VTEP_MAC, "") or "").lower())
     if mac:
         annotations[VTEP_MAC] = mac
     external = (parse_address(str(item.get("address"))) for item in listed if item.get("type") == "ExternalIP")
     peer = Peer(
-        node["metadata"]["name"],
+        name_of(node),
         found or tuple(addresses),
         ranges,
         annotations,
@@ -86,7 +86,7 @@ def facts(node: Object | None) -> tuple[object, ...]:
     if node is None:
         return ()
     metadata, view = node["metadata"], view_of(node)
-    addresses = (node.get("status") or {}).get("addresses")
+    addresses = status_of(node).get("addresses")
     annotations = {key: value for key, value in (metadata.get("annotations") or {}).items() if not key.startswith(SWAP_REPORTS)}
     return _of_spec(node), addresses, annotations, metadata.get("creationTimestamp"), view.live, site_of(node)
 
@@ -103,7 +103,7 @@ def resolve_peers(own: Object, nodes: Sequence[Object], addresses: Sequence[str]
     node's own range is outside, cluster is not what this cluster has, and ranges are only compared with one another.
     """
     ledger = RangeLedger(cluster, read(own, addresses).peer)
-    for node in {node["metadata"]["name"]: node for node in (*nodes, own)}.values():
+    for node in {name_of(node): node for node in (*nodes, own)}.values():
         for claim in ledger.claims(node):
             ledger.holders.add(claim)
     return resolve_part(own, nodes, addresses, ledger)
@@ -111,17 +111,17 @@ def resolve_peers(own: Object, nodes: Sequence[Object], addresses: Sequence[str]
 
 def resolve_part(own: Object, nodes: Sequence[Object], addresses: Sequence[str], ledger: RangeLedger) -> PeerView:
     """As `resolve_peers`, for Nodes that share no tunnel MAC with the others. ledger: has the claims of all Nodes."""
-    readings = {node["metadata"]["name"]: read(node) for node in nodes}
+    readings = {name_of(node): read(node) for node in nodes}
     mine = read(own, addresses)
     readings[mine.peer.name] = mine
     wrong = {name: list(reading.wrong) for name, reading in readings.items()}
-    by_age = sorted([own, *(n for n in nodes if n["metadata"]["name"] != mine.peer.name)], key=seniority)
-    order = [node["metadata"]["name"] for node in by_age]
+    by_age = sorted([own, *(n for n in nodes if name_of(n) != mine.peer.name)], key=seniority)
+    order = [name_of(node) for node in by_age]
     macs = _macs(order, readings, wrong)
     cidrs = {name: ledger.ranges(readings[name].peer, wrong[name]) for name in order}
     found: list[Peer] = []
     for node in sorted(by_age, key=lambda node: not view_of(node).live):
-        name, peer = node["metadata"]["name"], readings[node["metadata"]["name"]].peer
+        name, peer = name_of(node), readings[name_of(node)].peer
         hosts = ledger.addresses(peer, wrong[name]) if name != mine.peer.name else ()
         is_foreign = ACCEPTS not in peer.annotations
         is_live = view_of(node).live
@@ -213,7 +213,7 @@ def _within(network: Network, cluster: Iterable[Network]) -> bool:
 
 
 def _of_spec(node: Object) -> list[str]:
-    spec = node.get("spec") or {}
+    spec = spec_of(node)
     return list(spec.get("podCIDRs") or ([spec["podCIDR"]] if spec.get("podCIDR") else []))
 
 

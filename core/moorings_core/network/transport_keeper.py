@@ -41,7 +41,7 @@ from moorings_core.ports.network import (
     Unreachable,
 )
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.objects import Object, annotations_of, labels_of
+from moorings_core.ports.objects import Object, annotations_of, labels_of, name_of, resource_version_of
 from moorings_core.ports.simulation import REAL_NODES
 
 log = get_logger(__name__)
@@ -158,7 +158,7 @@ class TransportKeeper:
             problems.clear("network", CLEAR_TEXT)
 
     def _note_labels(self, old: Object | None, new: Object | None) -> None:
-        if new and new["metadata"]["name"] == self._context.name and (labels := labels_of(new)) != self._labels:
+        if new and name_of(new) == self._context.name and (labels := labels_of(new)) != self._labels:
             self._labels = labels
             self._due = 0.0
             self._wake.set()
@@ -231,7 +231,7 @@ class TransportKeeper:
         self.has_started = True
         if change is None or not await self._change(change, monitor):
             await self._keep()
-        if int(mine["metadata"]["resourceVersion"]) < self._announced_at:
+        if int(resource_version_of(mine)) < self._announced_at:
             return
         views = self._announcements.views(self.nodes.get(self._context.name))
         step = next_step(self._active.backend, views, self._context.name, self._actual, self._names, insists=self._is_encrypted())
@@ -412,7 +412,7 @@ class TransportKeeper:
         try:
             patch = {"metadata": {"annotations": wanted}}
             node = await self._context.client.patch(NODES, self._context.name, "", patch)
-            self._announced_at = int(node["metadata"]["resourceVersion"])
+            self._announced_at = int(resource_version_of(node))
         except (ApiError, OSError) as failure:
             log.warning("announcing network state failed", error=failure)
             self._due = min(self._due, time.monotonic() + RETRY)

@@ -32,7 +32,7 @@ from enum import Enum
 from typing import Protocol, runtime_checkable
 
 from .node import NodeContext
-from .objects import Object
+from .objects import Object, name_of, uid_of
 
 # The Service that pods ask
 NAMESPACE = "kube-system"
@@ -110,12 +110,12 @@ def slice_name(node: str) -> str:
 
 def endpoint_slice(node: Object, address: str, port: int, role: EndpointRole = EndpointRole.READY) -> Object:
     """Return a node's EndpointSlice, which goes with the Node. address: one of the node's, of the family of the ClusterIP."""
-    name = node["metadata"]["name"]
+    name = name_of(node)
     metadata = {
         "name": slice_name(name),
         "namespace": NAMESPACE,
         "labels": {SERVICE_NAME: NAME, MANAGED_BY: SLICE_MANAGER},
-        "ownerReferences": [{"apiVersion": "v1", "kind": "Node", "name": name, "uid": node["metadata"]["uid"]}],
+        "ownerReferences": [{"apiVersion": "v1", "kind": "Node", "name": name, "uid": uid_of(node)}],
     }
     return {
         "apiVersion": "discovery.k8s.io/v1",

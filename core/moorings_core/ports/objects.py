@@ -105,12 +105,12 @@ def owner_references_of(obj: Object) -> Sequence[Object]:
     return obj["metadata"].get("ownerReferences") or ()
 
 
-def spec_of(obj: Mapping[str, Any]) -> Object:
+def spec_of(obj: Object) -> Object:
     """Return an object's spec, or an empty one."""
     return obj.get("spec") or {}
 
 
-def status_of(obj: Mapping[str, Any]) -> Object:
+def status_of(obj: Object) -> Object:
     """Return an object's status, or an empty one."""
     return obj.get("status") or {}
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from .objects import Object
+from .objects import Object, labels_of
 
 SIMULATED = "moorings.dev/simulated"
 """Label ("true") and taint key of every simulated node"""
@@ -20,7 +20,7 @@ WITH_ENDPOINTS = "moorings.dev/simulated-endpoints"
 
 def is_simulated(node: Object) -> bool:
     """Whether a Node has no machine behind it."""
-    return SIMULATED in (node["metadata"].get("labels") or ())
+    return SIMULATED in labels_of(node)
 
 
 class Span(NamedTuple):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from .objects import Object, annotation_of
+from .objects import Object, annotation_of, labels_of
 from .simulation import REAL_NODES
 
 SITE = "moorings.dev/site"
@@ -32,9 +32,9 @@ def nat_address(node: Object) -> str:
 
 def has_site_label(node: Object) -> bool:
     """Whether a node is declared to be outside of the main site."""
-    return SITE in (node["metadata"].get("labels") or {})
+    return SITE in labels_of(node)
 
 
 def site_of(node: Object) -> str:
     """Return a node's site, "" for the main one. Without a label, the nodes behind one public address are a site."""
-    return str((node["metadata"].get("labels") or {}).get(SITE) or nat_address(node))
+    return str(labels_of(node).get(SITE) or nat_address(node))

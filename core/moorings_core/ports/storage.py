@@ -14,7 +14,7 @@ from typing import Any, Protocol, runtime_checkable
 from .backend import Component
 from .client import Client
 from .cluster import ClusterConfig
-from .objects import Object
+from .objects import Object, annotations_of
 
 SIDECARS = "storage.moorings.dev/sidecars"
 CONTROLLER = "storage.moorings.dev/controller"
@@ -44,4 +44,4 @@ class ControlledFromServer(Protocol):
 
 def is_controlled_by_server(csi_driver: Object) -> bool:
     """Whether a CSIDriver says that the server does the controller's work."""
-    return IN_SERVER.items() <= (csi_driver["metadata"].get("annotations") or {}).items()
+    return IN_SERVER.items() <= annotations_of(csi_driver).items()

@@ -8,6 +8,7 @@ from typing import Any, TypedDict, cast
 
 from moorings_core.config.parameters import SHARED
 from moorings_core.config.storage_choice import OF_CLASS
+from moorings_core.ports import objects
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Object
@@ -105,8 +106,7 @@ class Status(TypedDict, total=False):
 
 def status_of(swap: Object) -> Status:
     """Return a swap's status; it is empty until the controller has seen the swap."""
-    status: Status = swap.get("status") or {}
-    return status
+    return cast("Status", objects.status_of(swap))
 
 
 def phase_of(swap: Object) -> Phase:

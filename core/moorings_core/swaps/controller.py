@@ -19,7 +19,7 @@ from moorings_core.client.resources import BACKEND_SWAPS, CONFIG_MAPS
 from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict, NotFound
-from moorings_core.ports.objects import Object, finalizers_of, is_deleting, uid_of
+from moorings_core.ports.objects import Object, finalizers_of, is_deleting, name_of, resource_version_of, uid_of
 
 from . import passwords, stored_file
 from .backend_swap import Phase, phase_of, status_of
@@ -106,7 +106,7 @@ class SwapController:
         await SwapRecord(self._client, swap).write({"phase": Phase.PENDING.value, "position": position, "waitingFor": awaited})
 
     async def _lead(self, swap: Object, cancelled: asyncio.Event) -> None:
-        record = SwapRecord(self._client, await self._client.get(BACKEND_SWAPS, swap["metadata"]["name"]))
+        record = SwapRecord(self._client, await self._client.get(BACKEND_SWAPS, name_of(swap)))
         if record.uid == uid_of(swap):
             await SwapLeader(record, self._steps[record.spec["port"]], self._events, cancelled).lead()
         await asyncio.Event().wait()  # the next reconcile ends this task
@@ -121,7 +121,7 @@ class SwapController:
     async def _clean_up(self, ended: Sequence[Object]) -> None:
         for swap in ended:
             if FINALIZER in finalizers_of(swap):
-                prefix = passwords.prefix(swap["metadata"]["name"])
+                prefix = passwords.prefix(name_of(swap))
                 keys = [key for key in await read_passwords(self._client) if key.startswith(prefix)]
                 await stored_file.remove_passwords(self._client, keys)
                 await self._set_finalizers(swap, _other_finalizers(swap))
@@ -131,11 +131,11 @@ class SwapController:
         abandoned = [swap for swap in dry_runs if _completion(swap) < time_in(-DRY_RUN_SECONDS)]
         self._has_dry_runs = bool(dry_runs)
         for swap in (*history[:-HISTORY], *abandoned):
-            await self._client.delete(BACKEND_SWAPS, swap["metadata"]["name"], uid=uid_of(swap))
+            await self._client.delete(BACKEND_SWAPS, name_of(swap), uid=uid_of(swap))
 
     async def _set_finalizers(self, swap: Object, finalizers: list[str]) -> Object:
-        metadata = {"resourceVersion": swap["metadata"]["resourceVersion"], "finalizers": finalizers}
-        return await self._client.patch(BACKEND_SWAPS, swap["metadata"]["name"], "", {"metadata": metadata})
+        metadata = {"resourceVersion": resource_version_of(swap), "finalizers": finalizers}
+        return await self._client.patch(BACKEND_SWAPS, name_of(swap), "", {"metadata": metadata})
 
 
 def _queue_facts(swap: Object | None) -> object:

@@ -13,7 +13,7 @@ from enum import StrEnum
 from typing import Any
 
 from moorings_core.ports.node import FOLLOWS_SWAPS
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 from .choice import Choice
 
@@ -108,7 +108,7 @@ def follows_directives(node: Object, port: str = "") -> bool:
 
     Every agent rewrites the declared features, so this also holds after a downgrade.
     """
-    return FOLLOWS_SWAPS in ((node.get("status") or {}).get("declaredFeatures") or ()) or runs_standalone(node, port)
+    return FOLLOWS_SWAPS in (status_of(node).get("declaredFeatures") or ()) or runs_standalone(node, port)
 
 
 def standalone_annotation(port: str) -> str:
@@ -128,4 +128,4 @@ def runs_port(node: Object, port: str) -> bool:
 
 def has_agent(node: Object) -> bool:
     """Whether moorings' agent of any release runs a node, and not another kubelet."""
-    return "+moorings" in ((node.get("status") or {}).get("nodeInfo") or {}).get("kubeletVersion", "")
+    return "+moorings" in (status_of(node).get("nodeInfo") or {}).get("kubeletVersion", "")

@@ -12,7 +12,7 @@ from moorings_core.client.resources import BACKEND_SWAPS, CONFIG_MAPS
 from moorings_core.config import ConfigError
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Object, annotations_of
+from moorings_core.ports.objects import Object, annotations_of, resource_version_of
 
 from . import stored_file
 from .backend_swap import Spec, phase_of
@@ -74,7 +74,7 @@ class FileEdits:
         if any(swap["spec"]["port"] == self._section.port and not phase_of(swap).is_final for swap in swaps):
             return False
         newest = await self._client.get(CONFIG_MAPS, NAME, NAMESPACE)
-        return bool(newest["metadata"]["resourceVersion"] == config_map["metadata"]["resourceVersion"])
+        return bool(resource_version_of(newest) == resource_version_of(config_map))
 
     async def _say(self, config_map: Object, wanted: Choice, error: str) -> None:
         port = self._section.port

@@ -27,7 +27,7 @@ from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, resource_version_of
 
 from . import passwords
 from .choice import Choice, Section, config_of
@@ -97,12 +97,12 @@ class SwapFollower:
         while True:
             self.changed.clear()
             config_map = self.config_map
-            if config_map is not None and config_map["metadata"]["resourceVersion"] != self._version:
+            if config_map is not None and resource_version_of(config_map) != self._version:
                 try:
                     self._assignment = await self._read(config_map)
                 except ConfigError as error:
                     log.warning("the stored cluster file is invalid, keeping the backend", port=self._port, error=str(error))
-                self._version = config_map["metadata"]["resourceVersion"]
+                self._version = resource_version_of(config_map)
             if self._assignment is not None:
                 return self._assignment
             await self.changed.wait()

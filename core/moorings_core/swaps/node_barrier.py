@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection
 from heapq import nsmallest
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
-from moorings_core.ports.objects import Object, condition_status
+from moorings_core.ports.objects import Object, condition_status, name_of
 
 from .directives import Directive, Report, Stage, follows_directives, report_of
 
@@ -33,7 +33,7 @@ class NodeBarrier:
 
     def note(self, old: Object | None, new: Object | None) -> None:
         """Take in a change of a Node."""
-        name = (new or old or {})["metadata"]["name"]
+        name = name_of(new or old or {})
         self.done.pop(name, None)
         self.errors.pop(name, None)
         self.waiting.discard(name)

@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 
 from moorings_core.client.resources import BACKEND_SWAPS
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, uid_of
 
 from .backend_swap import Phase, Spec, Status, phase_of, status_of
 
@@ -18,8 +18,8 @@ class SwapRecord:
     def __init__(self, client: Client, swap: Object) -> None:
         self.client = client
         self.object = swap
-        self.name: str = swap["metadata"]["name"]
-        self.uid: str = swap["metadata"]["uid"]
+        self.name: str = name_of(swap)
+        self.uid: str = uid_of(swap)
         self.spec: Spec = swap["spec"]
         self._writing = asyncio.Lock()
 

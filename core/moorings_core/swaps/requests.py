@@ -67,12 +67,12 @@ async def watch_swap(
 
     progress: gets every status. Raises SwapRefused, SwapTimeout.
     """
-    name = swap["metadata"]["name"]
+    name = name_of(swap)
     versions: asyncio.Queue[Object] = asyncio.Queue()
     informer = Informer(client, BACKEND_SWAPS, fields=f"metadata.name={name}", probe=True)
     informer.on_change(lambda old, new: versions.put_nowait(new) if new else None)
     following = asyncio.create_task(informer.run())
-    uid = swap["metadata"]["uid"]
+    uid = uid_of(swap)
     heard = time.monotonic()
     try:
         while not phase_of(swap).is_final and not until(status_of(swap)):
@@ -81,7 +81,7 @@ async def watch_swap(
                     swap = await versions.get()
                 progress(status_of(swap))
             is_gone = informer.has_synced and not informer.items and versions.empty() and not phase_of(swap).is_final
-            if is_gone or swap["metadata"]["uid"] != uid:
+            if is_gone or uid_of(swap) != uid:
                 raise SwapRefused(f"the swap {name} was deleted before it completed")
             if status_of(swap) and not informer.problem:
                 heard = time.monotonic()

@@ -9,6 +9,7 @@ from moorings_core.client.resources import CONFIG_MAPS, SECRETS
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict
+from moorings_core.ports.objects import resource_version_of
 
 
 async def read_file(client: Client) -> str:
@@ -20,7 +21,7 @@ async def edit_file(client: Client, edit: Callable[[str], str], annotations: Map
     """Change the file and annotations in one write; `edit` is called again if somebody else was faster. Raises ApiError."""
     while True:
         config_map = await client.get(CONFIG_MAPS, NAME, NAMESPACE)
-        metadata = {"resourceVersion": config_map["metadata"]["resourceVersion"], "annotations": dict(annotations or {})}
+        metadata = {"resourceVersion": resource_version_of(config_map), "annotations": dict(annotations or {})}
         text = edit((config_map.get("data") or {}).get(FILE, ""))
         with suppress(Conflict):
             await client.patch(CONFIG_MAPS, NAME, NAMESPACE, {"metadata": metadata, "data": {FILE: text}})

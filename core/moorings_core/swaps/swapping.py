@@ -10,6 +10,7 @@ from contextlib import suppress
 from moorings_core.config import load_text
 from moorings_core.ports.client import Client
 from moorings_core.ports.losses import Loss
+from moorings_core.ports.objects import name_of
 
 from .backend_swap import Phase, Spec, Status, section_of, status_of, target_of
 from .choice import Choice, config_of
@@ -54,7 +55,7 @@ class SwapProgress:
 async def follow(client: Client, spec: Spec, say: Say, until: Callable[[Status], bool] = lambda status: False) -> Status:
     """Create a swap, or attach to an equal one that runs, and watch it. Raises SwapRefused, SwapTimeout, ApiError."""
     swap = await create_swap(client, spec)
-    name = swap["metadata"]["name"]
+    name = name_of(swap)
     say(f"backendswap/{name} {'is running already' if status_of(swap) else 'created'}")
     try:
         return await watch_swap(client, swap, SwapProgress(spec, say), until)

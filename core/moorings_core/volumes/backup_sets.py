@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 
 from moorings_core.base.component_helpers.volume_marks import GROUP, awaits_data, move_of
 from moorings_core.base.limits import MAX_BACKUP_SET_CLAIMS
-from moorings_core.ports.objects import Object, is_deleting, name_of
+from moorings_core.ports.objects import Object, is_deleting, name_of, owner_references_of
 
 from .volume_backups import task_owner
 
@@ -71,10 +71,7 @@ def _is_temporary(claim: Object) -> bool:
     if move_of(claim):
         task = task_owner(claim)
         return task is None or task["kind"] != "VolumeRestore"
-    return any(
-        owner["kind"] == "Pod" and owner.get("controller") and _is_named_after(claim, owner)
-        for owner in claim["metadata"].get("ownerReferences") or ()
-    )
+    return any(owner["kind"] == "Pod" and owner.get("controller") and _is_named_after(claim, owner) for owner in owner_references_of(claim))
 
 
 def _is_named_after(claim: Object, pod: Object) -> bool:

@@ -13,7 +13,7 @@ from zoneinfo import ZoneInfo
 from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.component_helpers.volume_marks import AWAITS_DATA, GROUP, is_task_reference
 from moorings_core.base.values import cron
-from moorings_core.ports.objects import Key, Object, annotations_of
+from moorings_core.ports.objects import Key, Object, annotations_of, namespace_of, owner_references_of, status_of
 
 PENDING = "Pending"
 PREPARING = "Preparing"
@@ -103,19 +103,18 @@ def paths_problem(spec: Object) -> str:
 
 def task_owner(obj: Object) -> Object | None:
     """Return the owner reference that names a task, if there is one."""
-    owners: list[Object] = obj["metadata"].get("ownerReferences") or []
-    return next(filter(is_task_reference, owners), None)
+    return next(filter(is_task_reference, owner_references_of(obj)), None)
 
 
 def is_finished(task: Object) -> bool:
     """Whether a task has completed or failed."""
-    return (task.get("status") or {}).get("phase") in (COMPLETED, FAILED)
+    return status_of(task).get("phase") in (COMPLETED, FAILED)
 
 
 def repository_key(obj: Object) -> Key:
     """Return the BackupRepository of a task or a schedule. A RepositoryRequest can't name one in another namespace."""
     namespace = obj["spec"].get("repositoryNamespace") if obj["kind"] != "RepositoryRequest" else None
-    return Key(namespace or obj["metadata"]["namespace"], obj["spec"]["repositoryName"])
+    return Key(namespace or namespace_of(obj), obj["spec"]["repositoryName"])
 
 
 def secret_names(repository: Object) -> list[str]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.component_helpers.volume_marks import FORGOTTEN, FORMER, ROLE, role_of
-from moorings_core.ports.objects import Object, annotation_of
+from moorings_core.ports.objects import Object, annotation_of, labels_of, resource_version_of, status_of
 
 PENDING = "Pending"
 PROVISIONING = "Provisioning"
@@ -40,20 +40,20 @@ MAX_GROUP = 16
 
 def phase_of(move: Object) -> str:
     """Return the phase of a move."""
-    return str((move.get("status") or {}).get("phase") or PENDING)
+    return str(status_of(move).get("phase") or PENDING)
 
 
 def is_former(volume: Object) -> bool:
     """Whether a volume is kept for the claim that was moved away from it, and has not been given to another one since."""
     claim = (volume["spec"].get("claimRef") or {}).get("uid")
-    return role_of(volume) == FORMER and claim is not None and (volume["metadata"].get("labels") or {}).get(FORMER_OF) == claim
+    return role_of(volume) == FORMER and claim is not None and labels_of(volume).get(FORMER_OF) == claim
 
 
 def forgetting(volume: Object) -> Object:
     """Return the patch by which a former volume gets its own reclaim policy back: with Delete, its driver deletes it."""
     metadata = {"annotations": {ROLE: FORGOTTEN, KEEP_UNTIL: None}, "labels": {FORMER_OF: None}}
     return {
-        "metadata": {**metadata, "resourceVersion": volume["metadata"]["resourceVersion"]},
+        "metadata": {**metadata, "resourceVersion": resource_version_of(volume)},
         "spec": {"persistentVolumeReclaimPolicy": annotation_of(volume, POLICY) or "Retain"},
     }
 

@@ -18,6 +18,7 @@ from moorings_core.client.resources import NAMESPACES
 from moorings_core.config import backends
 from moorings_core.ports.client import Client
 from moorings_core.ports.disks import Disks, NodeDisks, RecordsClaims
+from moorings_core.ports.objects import uid_of
 from moorings_csi.errors import StorageError
 from moorings_csi.identity import Identity
 from moorings_csi.ledger import Role
@@ -93,7 +94,7 @@ class DiskDriver:
         found = (await self.client.list(NAMESPACES, fields="metadata.name=kube-system")).items
         if not found:
             raise StorageError("the API shows no namespace kube-system, whose UID is needed to tag disks")
-        return str(found[0]["metadata"]["uid"])
+        return uid_of(found[0])
 
 
 def identity_service(name: str, role: Role, disks: NodeDisks) -> Service:

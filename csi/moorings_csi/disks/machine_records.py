@@ -20,7 +20,7 @@ from moorings_core.client.resources import NODES
 from moorings_core.ports.client import Client
 from moorings_core.ports.disks import Disks, Machine
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, spec_of, status_of, uid_of
 from moorings_core.ports.sites import MAIN_SITE_NODES
 from moorings_csi.errors import StorageError, Unavailable
 
@@ -50,7 +50,7 @@ class MachineRecorder:
 
     def _changed(self, old: Object | None, new: Object | None) -> None:
         if new is not None and self._is_due(new):
-            self._work.add(new["metadata"]["name"])
+            self._work.add(name_of(new))
 
     def _is_due(self, node: Object) -> bool:
         subject = _subject(node)
@@ -66,7 +66,7 @@ class MachineRecorder:
         except StorageError as error:
             self._events.event(node, "Warning", "DiskMachineUnknown", f"{self._driver} can't read the node's machine: {error}", every=600)
             raise
-        metadata = {"uid": node["metadata"]["uid"], "annotations": {PREFIX + self._driver: json.dumps(subject | asdict(machine))}}
+        metadata = {"uid": uid_of(node), "annotations": {PREFIX + self._driver: json.dumps(subject | asdict(machine))}}
         with suppress(NotFound):
             await self._client.patch(NODES, name, "", {"metadata": metadata})
 
@@ -112,8 +112,8 @@ def recorded_machine(node: Object, driver: str) -> Machine | None:
 
 
 def _subject(node: Object) -> Object:
-    boot = ((node.get("status") or {}).get("nodeInfo") or {}).get("bootID", "")
-    return {"version": VERSION, "providerID": (node.get("spec") or {}).get("providerID") or "", "boot": boot}
+    boot = (status_of(node).get("nodeInfo") or {}).get("bootID", "")
+    return {"version": VERSION, "providerID": spec_of(node).get("providerID") or "", "boot": boot}
 
 
 def _record(node: Object, driver: str) -> Object:

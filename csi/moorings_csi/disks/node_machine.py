@@ -11,7 +11,7 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NODES
 from moorings_core.ports.client import Client
 from moorings_core.ports.disks import Disks, Machine
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 from moorings_csi.errors import StorageError, Unavailable
 
 from .operations import storage_call
@@ -50,4 +50,4 @@ class NodeMachine:
 
 
 def _provider_id(node: Object | None) -> str:
-    return str(((node or {}).get("spec") or {}).get("providerID") or "")
+    return str(spec_of(node or {}).get("providerID") or "")

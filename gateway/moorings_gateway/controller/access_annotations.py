@@ -11,7 +11,7 @@ from typing import Any, cast
 from urllib.parse import urlsplit
 
 from moorings_core.base.component_helpers.reference_grants import service_of_host
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, namespace_of
 from moorings_gateway.matching import host_patterns
 from moorings_gateway.model import Actions
 from moorings_gateway.password_costs import MAX_NAMESPACE_COST, cost_of
@@ -47,7 +47,7 @@ def access_actions(view: View, obj: Object, annotations: Annotations) -> Actions
         "allow": allow[0] or allow[1],
         "deny": annotations.get("denylist-source-range", values.networks),
         "limits": _limits(annotations),
-        "basicAuth": _basic(view, obj["metadata"]["namespace"], annotations),
+        "basicAuth": _basic(view, namespace_of(obj), annotations),
         "externalAuth": _external(view, obj, annotations),
     }
     if close_unenforced(obj, annotations) or annotations.any_invalid(*CLOSING):

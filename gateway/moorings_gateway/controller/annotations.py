@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import TypeVar
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 from moorings_gateway.resources import PREFIX
 
 from .conditions import Problem
@@ -32,7 +32,7 @@ class Annotations:
     """What is never read is not supported, so none can be ignored in silence."""
 
     def __init__(self, obj: Object, prefixes: Sequence[str]) -> None:
-        given = obj["metadata"].get("annotations") or {}
+        given = annotations_of(obj)
         self._full = {name.removeprefix(prefix): name for prefix in prefixes for name in given if name.startswith(prefix)}
         self._values: dict[str, str] = {name: given[full].strip() for name, full in self._full.items()}
         self._read: set[str] = set()

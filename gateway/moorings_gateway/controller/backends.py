@@ -6,11 +6,11 @@ from collections.abc import Iterator
 
 from moorings_core.client.resources import SERVICES
 from moorings_core.ports.gateway import CONTROLLER
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, namespace_of, status_of
 from moorings_gateway.model import BackendTls, Target
 from moorings_gateway.resources import BACKEND_TLS_POLICIES, GATEWAYS, GROUP
 
-from .conditions import Problem, conditions, status_of
+from .conditions import Problem, conditions
 from .references import Referrer, ca_certificates, certificate, referrer, resolve
 from .view import Outcome, View
 
@@ -81,7 +81,7 @@ def policy_targets(policy: Object) -> Iterator[str]:
     """Yield the ports that a BackendTLSPolicy is for, as NAMESPACE/SERVICE/PORT."""
     for each in policy["spec"]["targetRefs"]:
         if not each["group"] and each["kind"] == "Service":
-            yield f"{policy['metadata']['namespace']}/{each['name']}/{each.get('sectionName', '')}"
+            yield f"{namespace_of(policy)}/{each['name']}/{each.get('sectionName', '')}"
 
 
 def _policies(view: View, service: Key, port: str) -> list[Object]:

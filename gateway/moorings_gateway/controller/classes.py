@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from moorings_core.client.resources import SERVICES
 from moorings_core.ports.gateway import CLASS, CONTROLLER, INGRESS_SERVICE, NAMESPACE
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, status_of
 from moorings_gateway.model import HTTP, HTTPS, Frontend, Listener
 from moorings_gateway.resources import GATEWAY_CLASSES, INGRESS_CLASSES
 
 from . import load_balancer, local_issuer
-from .conditions import Problem, conditions, status_of
+from .conditions import Problem, conditions
 from .features import features
 from .ownership import PARAMETERS
 from .references import key_pair

@@ -38,8 +38,3 @@ def conditions(states: Mapping[str, State | Problem | None], obj: Object, before
         time = times.get((kind, status)) or now.strftime("%Y-%m-%dT%H:%M:%SZ")
         found.append({**about, "observedGeneration": obj["metadata"].get("generation", 0), "lastTransitionTime": time})
     return found
-
-
-def status_of(obj: Object) -> Object:
-    """Return the status of an object, empty where it has none."""
-    return obj.get("status") or {}

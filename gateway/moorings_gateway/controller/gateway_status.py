@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from moorings_core.ports.objects import Object, Resource, key_of
+from moorings_core.ports.objects import Object, Resource, key_of, status_of
 from moorings_gateway.model import Frontend
 from moorings_gateway.resources import GATEWAYS, GROUP, LISTENER_SETS
 
 from . import load_balancer
 from .backends import client_certificate
-from .conditions import Problem, State, conditions, status_of
+from .conditions import Problem, State, conditions
 from .listener_tls import Resolved
 from .references import Referrer, referrer
 from .view import View

@@ -12,7 +12,7 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, NAMESPACES, NODES, ROLE_BINDINGS, SECRETS, SERVICES
 from moorings_core.ports.client import Client
 from moorings_core.ports.gateway import NAMESPACE, Parameters, selects
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, namespace_of, spec_of, status_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_gateway import resources as own
 
@@ -34,7 +34,7 @@ DATA = ("tls.crt", "tls.key", "ca.crt", "auth")
 LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 INDEXES: Mapping[Resource, Mapping[str, Callable[[Object], Iterable[str]]]] = {
     **{each: {"owner": lambda obj: filter(None, [obj["metadata"]["annotations"].get(OWNER)])} for each in OWNED},
-    own.REFERENCE_GRANTS: {"namespace": lambda obj: [obj["metadata"]["namespace"]]},
+    own.REFERENCE_GRANTS: {"namespace": lambda obj: [namespace_of(obj)]},
     own.LISTENER_SETS: {"parent": lambda obj: [str(parent_of(obj))]},
     own.BACKEND_TLS_POLICIES: {"target": lambda obj: set(policy_targets(obj))},
     own.INGRESSES: {"host": hosts_of, "domain": domains_of, "setting": lambda obj: set(host_settings(obj))},
@@ -83,13 +83,13 @@ def _trimmed(resource: Resource, obj: Object) -> Object:
     elif resource == ROLE_BINDINGS:
         kept["nodes"] = {each["name"].removeprefix(NODE_USER) for each in obj.get("subjects") or ()}
     else:
-        kept |= {"spec": obj.get("spec") or {}, "status": obj.get("status") or {}}
+        kept |= {"spec": spec_of(obj), "status": status_of(obj)}
     return kept
 
 
 def _node(parameters: Parameters, standby: Parameters | None, node: Object) -> Object:
     """A node serves while its agent restarts or is not ready; only one that is not heard of is left out."""
-    metadata, status = node["metadata"], node.get("status") or {}
+    metadata, status = node["metadata"], status_of(node)
     labels = metadata.get("labels") or {}
     addresses = [
         each["address"] for each in status.get("addresses") or () if each["type"] == "InternalIP" and _is_endpoint(each["address"])

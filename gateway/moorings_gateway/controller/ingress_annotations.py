@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any, cast
 
 from moorings_core.client.resources import SECRETS
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, namespace_of
 from moorings_gateway.model import Actions, BackendTls, Condition, Target
 
 from . import pem, values
@@ -52,7 +52,7 @@ class Options:
 def options_of(view: View, ingress: Object, annotations: Annotations) -> Options:
     """Read all annotations that are supported."""
     _accept_defaults(annotations)
-    backend = _backend(view, ingress["metadata"]["namespace"], annotations)
+    backend = _backend(view, namespace_of(ingress), annotations)
     regex = bool(annotations.get("use-regex", values.boolean)) or "rewrite-target" in annotations
     is_unverified = annotations.any_invalid("proxy-ssl-secret", "proxy-ssl-verify", "proxy-ssl-name")
     if annotations.get("canary", values.boolean):

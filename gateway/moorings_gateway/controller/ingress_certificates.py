@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, namespace_of
 from moorings_gateway.model import HTTPS, Certificate
 
 from . import local_issuer, pem
@@ -55,7 +55,7 @@ def _offers(view: View, ingress: Object, outcome: Outcome, *, issues: bool) -> I
         hosts = frozenset(tls.get("hosts") or hosts_of(ingress)) - {""}
         if not hosts or not tls.get("secretName"):
             continue
-        key = Key(ingress["metadata"]["namespace"], tls["secretName"])
+        key = Key(namespace_of(ingress), tls["secretName"])
         if issues:
             local_issuer.request(outcome, key, hosts)
         is_issued = issues and local_issuer.is_responsible(view, key)

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import Any, cast
 from urllib.parse import quote
 
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, name_of, namespace_of, status_of
 from moorings_gateway.matching import PLAIN, path_key
 from moorings_gateway.model import HTTP, HTTPS, MAX_PATH, Actions, Backend, Rule, closed, is_guarded
 from moorings_gateway.patterns import covering
@@ -20,7 +20,7 @@ from . import local_issuer, values
 from .annotations import OF_INGRESS, Annotations
 from .backends import service_target
 from .classes import class_problem, ingress_addresses, serves_ingress
-from .conditions import Problem, status_of
+from .conditions import Problem
 from .ingress_annotations import options_of
 from .ingress_certificates import certificates_of
 from .ingress_hosts import ACME, CLIENT_CERTIFICATE, SHARED_WITH, TLS, Claim, Neighbours, excludes_others, hosts_of, tls_hosts
@@ -60,7 +60,7 @@ class _Translation:
     """Translates one Ingress into `outcome`."""
 
     def __init__(self, view: View, ingress: Object) -> None:
-        self._view, self._ingress, self._namespace = view, ingress, ingress["metadata"]["namespace"]
+        self._view, self._ingress, self._namespace = view, ingress, namespace_of(ingress)
         self.outcome, annotations = Outcome(), Annotations(ingress, OF_INGRESS)
         self._options = options_of(view, ingress, annotations)
         self._neighbours = Neighbours(view, ingress)
@@ -148,7 +148,7 @@ class _Translation:
         return {**rule, "hosts": [(HTTP, host), (HTTPS, host)], "actions": {"redirect": redirect}}
 
     def _rule(self, field: str, host: str, match: tuple[str, str], rank: int) -> Rule:
-        route = f"Ingress/{self._namespace}/{self._ingress['metadata']['name']}"
+        route = f"Ingress/{self._namespace}/{name_of(self._ingress)}"
         order = [rank, *self._view.host_ages.order(self._ingress, host)]
         about = {"route": route, "field": field, "pathType": match[0], "path": match[1], "order": order}
         return cast("Rule", {**about, "hosts": [], "backends": []})

@@ -12,7 +12,7 @@ from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS, NAMESPAC
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, NotFound
 from moorings_core.ports.gateway import CLASS, CONTROLLER, NAMESPACE
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, annotations_of, name_of
 from moorings_gateway.crds.definitions import channel_of, definitions
 from moorings_gateway.resources import GATEWAY_CLASSES, GROUP, INGRESS_CLASSES
 
@@ -27,7 +27,7 @@ async def install(client: Client, channel: str) -> str:
     """Create what is missing; return the channel that HTTPRoute has. Raises ApiError, TimeoutError."""
     await _ensure(client, NAMESPACES, {"metadata": {"name": NAMESPACE}})
     classes = (await client.list(INGRESS_CLASSES)).items
-    is_first = not any((each["metadata"].get("annotations") or {}).get(IS_DEFAULT) == "true" for each in classes)
+    is_first = not any(annotations_of(each).get(IS_DEFAULT) == "true" for each in classes)
     metadata = {"name": CLASS, "annotations": {IS_DEFAULT: "true"} if is_first else {}}
     await _ensure(client, INGRESS_CLASSES, {"metadata": metadata, "spec": {"controller": CONTROLLER}})
     wanted = await asyncio.to_thread(definitions, channel)
@@ -43,15 +43,15 @@ async def install(client: Client, channel: str) -> str:
 
 
 async def _replace_standard(client: Client, wanted: Object) -> None:
-    present, annotations = await client.get(CUSTOM_RESOURCE_DEFINITIONS, wanted["metadata"]["name"]), wanted["metadata"]["annotations"]
+    present, annotations = await client.get(CUSTOM_RESOURCE_DEFINITIONS, name_of(wanted)), wanted["metadata"]["annotations"]
     if channel_of(present) == "standard" and present["metadata"]["annotations"].get(BUNDLE) == annotations[BUNDLE]:
         patch = {"metadata": {"annotations": annotations}, "spec": wanted["spec"]}
-        await client.patch(CUSTOM_RESOURCE_DEFINITIONS, wanted["metadata"]["name"], "", patch)
+        await client.patch(CUSTOM_RESOURCE_DEFINITIONS, name_of(wanted), "", patch)
 
 
 async def _ensure(client: Client, resource: Resource, obj: Object) -> None:
     try:
-        await client.get(resource, obj["metadata"]["name"])
+        await client.get(resource, name_of(obj))
     except NotFound:
         try:
             await client.create(resource, {"apiVersion": resource.api_version, "kind": resource.kind, **obj})

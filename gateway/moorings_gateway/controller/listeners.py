@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from moorings_core.base.scheme.selectors import from_label_selector
 from moorings_core.client.resources import NAMESPACES
 from moorings_core.ports.gateway import CONTROLLER
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, namespace_of
 from moorings_gateway.resources import GATEWAY_CLASSES, GATEWAYS, GROUP, LISTENER_SETS
 
 from .conditions import Problem
@@ -66,7 +66,7 @@ def is_ours(view: View, gateway: Object) -> bool:
 def parent_of(listener_set: Object) -> Key:
     """Return the key of a ListenerSet's Gateway."""
     reference = listener_set["spec"]["parentRef"]
-    return Key(reference.get("namespace") or listener_set["metadata"]["namespace"], reference["name"])
+    return Key(reference.get("namespace") or namespace_of(listener_set), reference["name"])
 
 
 def allows_set(view: View, gateway: Object, listener_set: Object) -> bool:

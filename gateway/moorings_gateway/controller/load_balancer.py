@@ -13,11 +13,10 @@ from moorings_core.base.component_helpers.source_ranges import requested_ranges,
 from moorings_core.client.resources import ENDPOINT_SLICES, SECRETS, SERVICES
 from moorings_core.ports.dns import SERVICE_NAME
 from moorings_core.ports.gateway import NAMESPACE
-from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.ports.objects import Key, Object, Resource, key_of, name_of, status_of, uid_of
 from moorings_gateway.model import Frontend, is_udp
 from moorings_gateway.resources import GROUP
 
-from .conditions import status_of
 from .ownership import OWNER, fragment_name, owner_of
 from .view import Outcome, View
 
@@ -38,7 +37,7 @@ def service_key(gateway: Object) -> Key:
 
 def gateway_service(gateway: Object, frontends: Sequence[Frontend]) -> Object:
     """Return the Service of a Gateway."""
-    infrastructure, name = gateway["spec"].get("infrastructure") or {}, gateway["metadata"]["name"]
+    infrastructure, name = gateway["spec"].get("infrastructure") or {}, name_of(gateway)
     labels = {**infrastructure.get("labels", {}), f"{GROUP}/gateway-name": name[:MAX_NAME].rstrip("-.")}
     found = service(service_key(gateway), frontends, next(iter(requested_addresses(gateway)), ""))
     found["metadata"] |= {"labels": labels, "annotations": infrastructure.get("annotations", {}), "ownerReferences": [_owner(gateway)]}
@@ -120,11 +119,11 @@ def _slice_key(service: Key, port: Object, family: str, shard: int) -> Key:
 
 
 def _slices(view: View, found: Object, port: Object, shard: int) -> Iterator[Object]:
-    labels = dict([(SERVICE_NAME, found["metadata"]["name"]), MANAGED_BY])
+    labels = dict([(SERVICE_NAME, name_of(found)), MANAGED_BY])
     for family in found["spec"]["ipFamilies"]:
         key_of_shard = partial(_slice_key, key_of(found), port, family)
         endpoints = [
-            {"addresses": [node[family]], "nodeName": node["metadata"]["name"], "conditions": _conditions(node)}
+            {"addresses": [node[family]], "nodeName": name_of(node), "conditions": _conditions(node)}
             for node in view.shard(shard, ENDPOINT_SLICES, key_of_shard)
             if node[family] and port["targetPort"] in node["ports"]
         ]
@@ -148,5 +147,5 @@ def _conditions(node: Object) -> Object:
 
 
 def _owner(obj: Object) -> Object:
-    about = {"apiVersion": obj["apiVersion"], "kind": obj["kind"], "name": obj["metadata"]["name"], "uid": obj["metadata"]["uid"]}
+    about = {"apiVersion": obj["apiVersion"], "kind": obj["kind"], "name": name_of(obj), "uid": uid_of(obj)}
     return {**about, "controller": True}

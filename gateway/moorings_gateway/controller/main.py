@@ -16,7 +16,7 @@ from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import NODES, SECRETS, SERVICES
 from moorings_core.ports.client import Client
 from moorings_core.ports.gateway import CONTROLLER, NAMESPACE, Parameters
-from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.ports.objects import Key, Object, Resource, key_of, namespace_of
 from moorings_gateway import resources
 
 from . import (
@@ -116,7 +116,7 @@ class GatewayController:
         host_ages: dict[Key, str] = {}
         for secret in self._informers[SECRETS].items.values():
             owner, ports = owner_of(secret), secret["metadata"]["annotations"].get(NODE_PORTS)
-            if owner and ports and secret["metadata"]["namespace"] == NAMESPACE:
+            if owner and ports and namespace_of(secret) == NAMESPACE:
                 standby = secret["metadata"]["annotations"].get(STANDBY_PORTS, "{}")
                 self._cache.node_ports.restore(str(owner), orjson.loads(ports), orjson.loads(standby))
             if owner and owner.kind == resources.INGRESSES.kind:

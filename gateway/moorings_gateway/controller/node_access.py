@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from moorings_core.client.resources import NODES, ROLE_BINDINGS
 from moorings_core.ports.gateway import NAMESPACE
-from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.ports.objects import Key, Object, Resource, name_of
 from moorings_gateway.resources import ROLES
 
 from .view import Outcome, View
@@ -23,7 +23,7 @@ def reconcile_access(view: View, key: Key) -> Outcome:
     if not view.parameters.get("nodeSelector"):
         return Outcome(objects=[(ROLES, role), *_binding(KEY, "Group", [ALL_NODES])])
     selected = view.select(NODES, "selected", "true") if view.get(ROLE_BINDINGS, KEY) else ()
-    waiting = [node for node in selected if not view.is_in_place(node["metadata"]["name"], ROLE_BINDINGS, _key)]
+    waiting = [node for node in selected if not view.is_in_place(name_of(node), ROLE_BINDINGS, _key)]
     return Outcome(objects=[(ROLES, role), *_binding(KEY, "User", _users(waiting))])
 
 
@@ -40,7 +40,7 @@ def _key(shard: int) -> Key:
 
 
 def _users(nodes: Sequence[Object]) -> list[str]:
-    return [NODE_USER + node["metadata"]["name"] for node in nodes]
+    return [NODE_USER + name_of(node) for node in nodes]
 
 
 def _binding(key: Key, kind: str, names: Sequence[str]) -> list[tuple[Resource, Object]]:

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from moorings_core.base.component_helpers.reference_grants import grantee, is_granted
 from moorings_core.client.resources import CONFIG_MAPS, SECRETS
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, name_of, namespace_of
 from moorings_gateway.resources import REFERENCE_GRANTS
 
 from . import pem
@@ -26,7 +26,7 @@ class Referrer(NamedTuple):
 
 def referrer(obj: Object) -> Referrer:
     """Return an object as the origin of references."""
-    return Referrer(obj["kind"], obj["metadata"]["namespace"], obj["metadata"]["name"])
+    return Referrer(obj["kind"], namespace_of(obj), name_of(obj))
 
 
 def resolve(view: View, origin: Referrer, reference: Object, kind: str, wrong_kind: str) -> Key:

@@ -8,12 +8,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from moorings_core.ports.gateway import CONTROLLER
-from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.ports.objects import Key, Object, Resource, status_of
 from moorings_gateway.matching import intersection, most_specific
 from moorings_gateway.resources import GROUP, LISTENER_SETS
 
 from .backends import RouteBackends
-from .conditions import Problem, conditions, status_of
+from .conditions import Problem, conditions
 from .listeners import Listener, allows_namespace, listeners_of, parent_of
 from .references import Referrer, referrer
 from .route_annotations import route_actions

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, ROLE_BINDINGS, SERVICES
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, name_of
 
 from .ownership import SINGLE_KEY, owner_of
 from .view import Cache, Work
@@ -17,7 +17,7 @@ BINDING = "NodeBinding#"
 
 def restore(cache: Cache) -> list[Work]:
     """Give all selected nodes their shards, and return the work of these."""
-    selected = {node["metadata"]["name"] for node in cache.informers[NODES].by_index("selected", "true")}
+    selected = {name_of(node) for node in cache.informers[NODES].by_index("selected", "true")}
     cache.shards.restore(selected, set(_listed(cache)))
     return [work for shard in cache.shards.nodes for work in _of_shard(cache, shard)]
 

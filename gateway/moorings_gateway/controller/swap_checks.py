@@ -13,14 +13,13 @@ from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SECRETS, SERV
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.gateway import INGRESS_SERVICE, NAMESPACE, Parameters, selects
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, annotations_of, key_of, labels_of, name_of, status_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_gateway import model
 from moorings_gateway.parameters import port_range
 from moorings_gateway.resources import FRAGMENT, served_ports
 
 from . import pem
-from .conditions import status_of
 from .load_balancer import MANAGED_BY
 from .ownership import NODE_PORTS, PARAMETERS, digest_of, owner_of
 from .provenance import is_genuine
@@ -48,7 +47,7 @@ async def refusal(client: Client, parameters: Parameters, present: Parameters) -
 async def awaited(client: Client, parameters: Parameters, nodes: Sequence[Object]) -> str:
     """Return what is missing until traffic is led as some parameters say, "" if nothing is."""
     services = (await client.list(SERVICES, NAMESPACE, fields=f"metadata.name={INGRESS_SERVICE}")).items
-    if not services or (services[0]["metadata"].get("annotations") or {}).get(PARAMETERS) != digest_of(dict(parameters)):
+    if not services or annotations_of(services[0]).get(PARAMETERS) != digest_of(dict(parameters)):
         return "the gateway's controller to apply the parameters (see the server's log)"
     addresses = [parse_address(entry.get("ip", "")) for entry in (status_of(services[0]).get("loadBalancer") or {}).get("ingress") or ()]
     if (address := parameters.get("address")) and parse_address(address) not in addresses:
@@ -57,7 +56,7 @@ async def awaited(client: Client, parameters: Parameters, nodes: Sequence[Object
 
 
 async def _unrouted(client: Client, parameters: Parameters, nodes: Sequence[Object], service: Object) -> str:
-    unselected = {node["metadata"]["name"] for node in nodes if not selects(parameters, node["metadata"].get("labels") or {})}
+    unselected = {name_of(node) for node in nodes if not selects(parameters, labels_of(node))}
     listed = set()
     async for piece in pages_of(client, ENDPOINT_SLICES, labels="=".join(MANAGED_BY)):
         owner = owner_of(piece) if piece["metadata"].get("annotations") else None
@@ -70,13 +69,13 @@ async def _unrouted(client: Client, parameters: Parameters, nodes: Sequence[Obje
         if owner.key == key_of(service):
             listed |= {(name, number) for name in ready for number in numbers}
     for node in filter(served_ports, _serving(nodes, parameters)):
-        if any((node["metadata"]["name"], port["targetPort"]) not in listed for port in service["spec"]["ports"]):
-            return f"{node['metadata']['name']} to become an endpoint (see `{DESCRIBE}`)"
+        if any((name_of(node), port["targetPort"]) not in listed for port in service["spec"]["ports"]):
+            return f"{name_of(node)} to become an endpoint (see `{DESCRIBE}`)"
     return ""
 
 
 def _serving(nodes: Sequence[Object], parameters: Parameters) -> list[Object]:
-    return [node for node in nodes if is_ready(node) and selects(parameters, node["metadata"].get("labels") or {})]
+    return [node for node in nodes if is_ready(node) and selects(parameters, labels_of(node))]
 
 
 async def _certificate_problem(client: Client, secret: str) -> str:
@@ -94,6 +93,6 @@ async def _certificate_problem(client: Client, secret: str) -> str:
 async def _frontend_count(client: Client) -> int:
     count = 0
     async for secret in pages_of(client, SECRETS, NAMESPACE, fields=f"type={FRAGMENT}"):
-        if NODE_PORTS in (secret["metadata"].get("annotations") or {}):
+        if NODE_PORTS in annotations_of(secret):
             count += len(model.decode(secret)["frontends"])
     return count

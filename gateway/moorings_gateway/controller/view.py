@@ -11,7 +11,7 @@ from typing import Any, NamedTuple, TypeVar
 
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NODES
-from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.ports.objects import Key, Object, Resource, namespace_of
 from moorings_gateway.model import Fragment
 
 from .host_ages import HostAges
@@ -162,7 +162,7 @@ class View:
     def shared(self, resource: Resource, index: str, value: str, namespace: str) -> Sequence[Object]:
         """Like `select`, but empty while all the objects are in the given namespace: then they don't depend on each other."""
         self._cache.note(self._reader, ("shared", resource, index, value))
-        is_shared = any(obj["metadata"]["namespace"] != namespace for obj in self._cache.informers[resource].by_index(index, value))
+        is_shared = any(namespace_of(obj) != namespace for obj in self._cache.informers[resource].by_index(index, value))
         return self.select(resource, index, value) if is_shared else ()
 
     def listed(self, resource: Resource, key: Key) -> Collection[str]:

@@ -11,11 +11,11 @@ from moorings_core.client.resources import SECRETS
 from moorings_core.ports.client import Client, Create, Delete, Patch, Update, Write
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, NotFound
 from moorings_core.ports.gateway import NAMESPACE
-from moorings_core.ports.objects import Object, Resource, key_of
+from moorings_core.ports.objects import Object, Resource, annotations_of, key_of, resource_version_of, status_of, uid_of
 from moorings_gateway import model
 from moorings_gateway.resources import FRAGMENT
 
-from .conditions import Problem, status_of
+from .conditions import Problem
 from .informers import OWNED
 from .ownership import DIGEST, HOST_AGES, NODE_PORTS, OWNER, STANDBY_PORTS, digest_of, fragment_name
 from .view import Outcome, Work
@@ -27,7 +27,7 @@ def plan(work: Work, outcome: Outcome, informers: Mapping[Resource, Informer]) -
     writes = [write for (resource, key), obj in wanted.items() for write in _object(resource, obj, informers[resource].items.get(key))]
     for resource in OWNED:
         stale = (obj for obj in informers[resource].by_index("owner", str(work)) if (resource, key_of(obj)) not in wanted)
-        writes += [Delete(resource, *key_of(obj), uid=obj["metadata"]["uid"], version=obj["metadata"]["resourceVersion"]) for obj in stale]
+        writes += [Delete(resource, *key_of(obj), uid=uid_of(obj), version=resource_version_of(obj)) for obj in stale]
     return writes + [write for each in outcome.statuses for write in _status(*each)]
 
 
@@ -56,7 +56,7 @@ def _fragment(work: Work, outcome: Outcome) -> Iterator[tuple[Resource, Object]]
 
 
 def _marked(work: Work, resource: Resource, obj: Object) -> Object:
-    annotations = {**obj["metadata"].get("annotations", {}), OWNER: str(work), DIGEST: digest_of(obj)}
+    annotations = {**annotations_of(obj), OWNER: str(work), DIGEST: digest_of(obj)}
     return {"apiVersion": resource.api_version, "kind": resource.kind, **obj, "metadata": {**obj["metadata"], "annotations": annotations}}
 
 
@@ -73,12 +73,12 @@ def _object(resource: Resource, obj: Object, present: Object | None) -> Iterator
     elif present is None:
         yield Create(resource, obj)
     else:
-        yield Update(resource, {**obj, "metadata": {**obj["metadata"], "resourceVersion": present["metadata"]["resourceVersion"]}})
+        yield Update(resource, {**obj, "metadata": {**obj["metadata"], "resourceVersion": resource_version_of(present)}})
 
 
 def _status(resource: Resource, obj: Object, status: Object) -> Iterator[Write]:
     if any(_essential(status_of(obj).get(name)) != _essential(value) for name, value in status.items()):
-        patch = {"metadata": {"resourceVersion": obj["metadata"]["resourceVersion"]}, "status": status}
+        patch = {"metadata": {"resourceVersion": resource_version_of(obj)}, "status": status}
         yield Patch(resource, *key_of(obj), patch, "merge", "status")
 
 

@@ -20,7 +20,7 @@ from moorings_core.network import gateway_ports
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.gateway import SERVED_PORTS, Parameters, SwappableNode, selects
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, labels_of, spec_of
 from moorings_gateway import model
 from moorings_gateway.parameters import port_range
 from moorings_gateway.routing_table import Changes, RoutingTable
@@ -201,13 +201,13 @@ class GatewayNode:
 
     def _is_selected_by(self, parameters: Parameters | None) -> bool:
         node = self._own_node
-        return node is not None and parameters is not None and selects(parameters, node["metadata"].get("labels") or {})
+        return node is not None and parameters is not None and selects(parameters, labels_of(node))
 
     def _reconsider(self) -> None:
         """A node that only the standby choice selects ends kept connections, as a cordoned one does."""
         if node := self._own_node:
             is_active = self._is_selected_by(self._parameters)
-            is_cordoned = (node.get("spec") or {}).get("unschedulable") or not is_active
+            is_cordoned = spec_of(node).get("unschedulable") or not is_active
             self._cordoned_at = min(self._cordoned_at, time.monotonic()) if is_cordoned else math.inf
             if (is_active or self._is_selected_by(self._standby)) != self._selected:
                 self._selected = not self._selected
@@ -220,7 +220,7 @@ class GatewayNode:
 
     def _is_reported(self) -> bool:
         node = self._own_node
-        return not node or self._ports in (None, (node["metadata"].get("annotations") or {}).get(SERVED_PORTS, ""))
+        return not node or self._ports in (None, annotations_of(node).get(SERVED_PORTS, ""))
 
     async def _report(self, name: str) -> None:
         if not self._is_reported():

@@ -20,7 +20,7 @@ from moorings_core.config import load_text
 from moorings_core.config.cidr_checks import AGENT_PORT as AGENT_PORT
 from moorings_core.config.passwords import extract_passwords
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, uid_of
 from moorings_core.swaps.stored_file import read_file
 from moorings_labs._released.storage.class_swap import StorageSwap
 from moorings_labs.lab import Lab
@@ -43,9 +43,9 @@ async def apply_live(
 
 
 async def _apply(client: Client, site: Site, options: ApplyOptions) -> Sequence[Object]:
-    earlier = {move["metadata"]["uid"] for move in (await client.list(VOLUME_MOVES)).items}
+    earlier = {uid_of(move) for move in (await client.list(VOLUME_MOVES)).items}
     await execution.apply(site, options, Review(write=say))
-    return [move for move in (await client.list(VOLUME_MOVES)).items if move["metadata"]["uid"] not in earlier]
+    return [move for move in (await client.list(VOLUME_MOVES)).items if uid_of(move) not in earlier]
 
 
 async def storage_swap(client: Client, text: str, steps: Sequence[PlannedChange], options: ApplyOptions) -> StorageSwap | None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from moorings_core.client.resources import SERVICES
-from moorings_core.ports.objects import Object, name_of
+from moorings_core.ports.objects import Object, name_of, namespace_of
 from moorings_labs import endpoints
 from moorings_labs.access import api_objects
 from moorings_labs.endpoints import Endpoint
@@ -31,7 +31,7 @@ def hosts(lab: Lab, source: Endpoint, namespace: str) -> str:
 def _services(lab: Lab, source: Endpoint, namespace: str) -> Iterator[str]:
     has_proxy = any(node.name == source.name and "node" in node.roles for node in lab.config.lab.nodes)
     for service in api_objects.list_of(lab, SERVICES):
-        own_namespace = service["metadata"]["namespace"]
+        own_namespace = namespace_of(service)
         stem = f"{name_of(service)}.{own_namespace}"
         names = [f"{stem}.svc.{lab.config.services.dns.domain}", f"{stem}.svc", stem]
         if own_namespace == namespace:

@@ -19,6 +19,7 @@ import dns.resolver
 from moorings_core.base.polling import Attempts
 from moorings_core.client import resources
 from moorings_core.kernel.namespaces import call_in
+from moorings_core.ports.objects import name_of
 from moorings_labs import endpoints, name_grammar
 from moorings_labs.access import api_objects
 from moorings_labs.endpoints import Endpoint
@@ -102,7 +103,7 @@ def _of_service(lab: Lab, source: Endpoint, name: str, namespace: str, wait: flo
     has_proxy = any(node.name == source.name and "node" in node.roles for node in lab.config.lab.nodes)
     for _ in Attempts(wait, POLL_SECONDS):
         services = api_objects.list_of(lab, resources.SERVICES, match["namespace"] or namespace)
-        service = next((service for service in services if service["metadata"]["name"] == match["name"]), None)
+        service = next((service for service in services if name_of(service) == match["name"]), None)
         if service is None:
             return []
         spec = service["spec"]

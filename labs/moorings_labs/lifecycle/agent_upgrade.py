@@ -18,7 +18,7 @@ from moorings_core.config.cidr_checks import AGENT_PORT
 from moorings_core.health.cluster_findings import version_of
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 from moorings_labs.lab import Lab, LabTimeout
 from moorings_labs.node import node_processes
 
@@ -53,7 +53,7 @@ async def require_no_worse(lab: Lab, upgraded: Sequence[str], others: Sequence[s
     async with _client(lab, timeout) as client:
         baseline = await _nodes(client, others)
         for node in await _nodes(client, upgraded):
-            name = node["metadata"]["name"]
+            name = name_of(node)
             if await _current_complaint(lab, client, name, baseline):
                 await _wait_until_well(lab, client, name, baseline, timeout)
 

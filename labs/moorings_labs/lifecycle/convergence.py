@@ -12,6 +12,7 @@ from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NODES
 from moorings_core.kernel.wiring import process
 from moorings_core.network.bird.sessions import HOLD
+from moorings_core.ports.objects import name_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_labs.host import netns_exec
 from moorings_labs.lab import Lab, LabError, LabTimeout
@@ -81,7 +82,7 @@ async def of_pod_ranges(lab: Lab, nodes: Collection[str], timeout: float) -> Non
         page = await client.list(NODES, labels=REAL_NODES)
     finally:
         await client.close()
-    owners = {cidr: node["metadata"]["name"] for node in filter(is_ready, page.items) for cidr in node["spec"].get("podCIDRs") or ()}
+    owners = {cidr: name_of(node) for node in filter(is_ready, page.items) for cidr in node["spec"].get("podCIDRs") or ()}
     owners = {cidr: owner for cidr, owner in owners.items() if node_processes.pid_of(lab.layout, owner)}
     on_nodes = [
         Expected(node, cidr) for cidr, owner in owners.items() for node in set(owners.values()) - {owner} if node in nodes or owner in nodes

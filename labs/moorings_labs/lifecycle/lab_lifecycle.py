@@ -27,7 +27,7 @@ from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.cluster import ClusterConfig, LabNode, PublishedPort
 from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.losses import Loss, LossKind, ObjectName
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.ports.sites import SITE
 from moorings_labs import journal, platform_record
@@ -367,8 +367,8 @@ async def _ready_nodes(client: HttpClient, boots: dict[str, str], *, is_external
         page = await client.list(NODES, labels=REAL_NODES)
     except (ApiError, OSError, TimeoutError):
         return set()
-    current = [node for node in page.items if node["status"].get("nodeInfo", {}).get("bootID", "") == boots.get(node["metadata"]["name"])]
-    return {node["metadata"]["name"] for node in current if is_ready(node) or (is_external and _lacks_cni(node))}
+    current = [node for node in page.items if node["status"].get("nodeInfo", {}).get("bootID", "") == boots.get(name_of(node))]
+    return {name_of(node) for node in current if is_ready(node) or (is_external and _lacks_cni(node))}
 
 
 def _lacks_cni(node: Object) -> bool:

@@ -24,6 +24,7 @@ from moorings_core.config.cidr_checks import AGENT_PORT
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig, LabNode
 from moorings_core.ports.losses import Waiver
+from moorings_core.ports.objects import labels_of, name_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_labs import layout as layouts
 from moorings_labs import program_restart
@@ -77,7 +78,7 @@ class LabSite(Site):
     async def changes(self, client: Client, stored: ClusterConfig, wanted: ClusterConfig) -> Sequence[PlannedChange]:
         """Return the fields that change; the labels that either file names are read from the Nodes."""
         page = await client.list(NODES, labels=REAL_NODES)
-        labels = {node["metadata"]["name"]: node["metadata"].get("labels") or {} for node in page.items}
+        labels = {name_of(node): labels_of(node) for node in page.items}
         wanted_labels = {node.name: node.labels for node in wanted.lab.nodes}
 
         def as_it_is(node: LabNode) -> LabNode:

@@ -14,7 +14,7 @@ from moorings_core.client.resources import NODES, PODS
 from moorings_core.config import published_ports
 from moorings_core.ports.cluster import Timing
 from moorings_core.ports.errors import ApiError, MooringsError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 from moorings_labs import layout as layouts
 from moorings_labs.access import kubeconfig_contexts, port_publishing
 from moorings_labs.egress import control as egress
@@ -128,7 +128,7 @@ async def _known(lab: Lab, count_pods: bool) -> tuple[dict[str, bool], Counter[s
     try:
         async with asyncio.timeout(STATUS_SECONDS) as silence:
             async for node in pages_of(client, NODES):
-                ready[node["metadata"]["name"]] = is_ready(node)
+                ready[name_of(node)] = is_ready(node)
                 silence.reschedule(clock() + STATUS_SECONDS)
             if count_pods:
                 async for pod in pages_of(client, PODS):

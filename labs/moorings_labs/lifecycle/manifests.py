@@ -10,7 +10,7 @@ from ipaddress import ip_network
 from moorings_cloud.metal.eligibility import Nodes
 from moorings_core.base import patience, programs
 from moorings_core.client.resources import EVENTS, PODS
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 from moorings_labs.access import api_objects, pod_reasons
 from moorings_labs.host import kubectl_program
 from moorings_labs.lab import Lab, LabError
@@ -74,7 +74,7 @@ def _is_load_balancer(item: Object) -> bool:
 
 
 def _reference(item: Object) -> tuple[str, ...]:
-    return (f"{item['kind']}/{item['metadata']['name']}", f"--namespace={item['metadata'].get('namespace', 'default')}")
+    return (f"{item['kind']}/{name_of(item)}", f"--namespace={item['metadata'].get('namespace', 'default')}")
 
 
 async def _announcers(lab: Lab, service: Object) -> dict[str, list[str]]:

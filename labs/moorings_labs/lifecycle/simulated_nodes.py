@@ -15,7 +15,7 @@ from moorings_core.kubernetes.simulated_nodes.node_objects import OWNER
 from moorings_core.kubernetes.simulated_nodes.outages import reach
 from moorings_core.ports.client import Delete
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 from moorings_core.ports.simulation import SIMULATED
 from moorings_labs.lab import Lab, LabTimeout
 
@@ -28,7 +28,7 @@ async def wait_for_simulated(lab: Lab, timeout: float) -> None:
 
     def note(old: Object | None, new: Object | None) -> None:
         if new is not None and (is_ready(new) or reach(new, lab.config.lab.simulation.outages, time.time()).cut_off):
-            missing.discard(new["metadata"]["name"])
+            missing.discard(name_of(new))
         if not missing:
             done.set()
 

@@ -18,7 +18,7 @@ from moorings_core.client.resources import CSI_DRIVERS, CSI_NODES, CSI_STORAGE_C
 from moorings_core.config.storage_choice import ERROR
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, labels_of, name_of
 from moorings_core.ports.simulation import REAL_NODES
 
 POLL_SECONDS = 0.05
@@ -68,17 +68,17 @@ async def _read(client: Client) -> StorageState:
 
 def failures(state: StorageState, nodes: Collection[str]) -> dict[str, str]:
     """Return why a driver does not run, by node, as agents report it."""
-    reported = {node["metadata"]["name"]: (node["metadata"].get("annotations") or {}).get(ERROR) for node in state.nodes}
+    reported = {name_of(node): annotations_of(node).get(ERROR) for node in state.nodes}
     return {name: problem for name, problem in reported.items() if problem and name in nodes}
 
 
 def unready(state: StorageState, nodes: Collection[str], classes: Collection[str]) -> dict[str, str]:
     """Return what is missing, by node."""
     registered = drivers_by_node(state.csi_nodes)
-    labels = {node["metadata"]["name"]: node["metadata"].get("labels") or {} for node in state.nodes}
-    tracked = {driver["metadata"]["name"] for driver in state.drivers if driver["spec"].get("storageCapacity")}
+    labels = {name_of(node): labels_of(node) for node in state.nodes}
+    tracked = {name_of(driver) for driver in state.drivers if driver["spec"].get("storageCapacity")}
     missing = {}
-    for name, driver in ((each["metadata"]["name"], each["provisioner"]) for each in state.classes if each["metadata"]["name"] in classes):
+    for name, driver in ((name_of(each), each["provisioner"]) for each in state.classes if name_of(each) in classes):
         has_capacity = capacity_test(state.capacities, name)
         for node in nodes:
             if driver not in registered.get(node, ()):

@@ -14,6 +14,7 @@ from moorings_core.client.resources import NODES
 from moorings_core.config.lab_topology import BORDER
 from moorings_core.ports.cluster import ClusterConfig, PublishedPort
 from moorings_core.ports.machines import MachinesConfig
+from moorings_core.ports.objects import name_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_labs import cloud_process
 from moorings_labs.lab import Lab, LabError, LabTimeout, find_lab
@@ -97,7 +98,7 @@ async def _wait_until_initialized(lab: Lab, timeout: float) -> None:
         async with patience.timeout(timeout):
             while waiting:
                 nodes = (await api.list(NODES, labels=REAL_NODES)).items
-                taints = ((node["metadata"]["name"], taint["key"]) for node in nodes for taint in node["spec"].get("taints") or ())
+                taints = ((name_of(node), taint["key"]) for node in nodes for taint in node["spec"].get("taints") or ())
                 waiting = [f"{name} has the taint {key}" for name, key in taints if key in CLOUD_TAINTS]
                 await asyncio.sleep(POLL_SECONDS if waiting else 0)
     except TimeoutError:

@@ -13,7 +13,7 @@ from moorings_core.base.component_helpers import pod_references
 from moorings_core.base.component_helpers.conditions import is_ready
 from moorings_core.client import resources
 from moorings_core.config import ConfigError, cluster_map
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, key_of, name_of, namespace_of
 from moorings_core.swaps.backend_swap import Phase, phase_of, status_of
 from moorings_core.swaps.choice import Section
 from moorings_core.swaps.node_barrier import some
@@ -151,7 +151,7 @@ def _volumes(scene: Scene) -> Rows:
     users: dict[tuple[str, str], list[str]] = defaultdict(list)
     for pod in scene.all(resources.PODS):
         for name in pod_references.claims(pod):
-            users[pod["metadata"]["namespace"], name].append(f"{pod['metadata']['name']} on {pod['spec'].get('nodeName') or 'no node'}")
+            users[namespace_of(pod), name].append(f"{name_of(pod)} on {pod['spec'].get('nodeName') or 'no node'}")
     unclaimed = [volume for volume in scene.all(resources.PERSISTENT_VOLUMES) if volume.get("status", {}).get("phase") != "Bound"]
     for obj in (*sorted(scene.all(resources.PERSISTENT_VOLUME_CLAIMS), key=key_of), *sorted(unclaimed, key=key_of)):
         spec = obj["spec"]

@@ -12,7 +12,7 @@ from moorings_core.base.component_helpers.conditions import is_ready
 from moorings_core.client.resources import BACKEND_SWAPS, NODES, PODS
 from moorings_core.kubernetes.apis.core.pod.columns import pod_status
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, name_of
 from moorings_core.swaps.backend_swap import phase_of, status_of
 from moorings_labs.faults import records
 from moorings_labs.faults.records import FaultRecord
@@ -66,7 +66,7 @@ class Scene:
     @cached_property
     def nodes(self) -> dict[str, Object]:
         """The Nodes by name."""
-        return {node["metadata"]["name"]: node for node in self.all(NODES)}
+        return {name_of(node): node for node in self.all(NODES)}
 
     @cached_property
     def pods(self) -> list[PodView]:

@@ -12,7 +12,7 @@ from moorings_cni.network_policy.cluster_model import VERSIONS, cluster_policy_o
 from moorings_cni.network_policy.model import pod_of, policy_of
 from moorings_cni.network_policy.size_limits import within_limits
 from moorings_core.client import resources
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, labels_of, name_of, namespace_of
 from moorings_labs.access import api_objects
 from moorings_labs.faults import records
 from moorings_labs.lab import Lab, LabError
@@ -78,7 +78,7 @@ class RuleCauses:
         source = trace_verdict.Endpoint(packet.source_ip, pods.get(packet.source_ip))
         target = trace_verdict.Endpoint(packet.destination_ip, pods.get(packet.destination_ip))
         policies = list(within_limits(policy_of(obj) for obj in self._list(resources.NETWORK_POLICIES) if not is_audited(obj)))
-        labels = {item["metadata"]["name"]: item["metadata"].get("labels") or {} for item in self._list(resources.NAMESPACES)}
+        labels = {name_of(item): labels_of(item) for item in self._list(resources.NAMESPACES)}
         protocol = PROTOCOL_NAMES.get(packet.protocol, "")
         verdicts = trace_verdict.evaluate(source, target, protocol, packet.ports[1], policies, labels, self._cluster_rules())
         return verdicts[POLICY_SIDES[hit.event.chain]]
@@ -114,7 +114,7 @@ class RuleCauses:
         matches = matches or [
             item for item in services if packet.ports[1] in (port.get("nodePort") for port in item["spec"].get("ports", ()))
         ]
-        return tuple(f"{item['metadata']['namespace']}/{item['metadata']['name']}" for item in matches)
+        return tuple(f"{namespace_of(item)}/{name_of(item)}" for item in matches)
 
     def _list(self, resource: Resource) -> list[Object]:
         if resource.plural not in self._objects and not self.gaps:

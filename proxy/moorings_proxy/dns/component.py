@@ -27,7 +27,7 @@ from moorings_core.ports.dns import NAME, NAMESPACE, SERVICE_NAME, EndpointRole,
 from moorings_core.ports.dns import PORTS as PORTS  # for importers of the release before
 from moorings_core.ports.errors import AlreadyExists, ApiError, NotFound
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of, namespace_of, owner_references_of, resource_version_of, spec_of
 
 from . import trimmed_objects
 from .acl import ClientAcl, OpenSocket
@@ -55,7 +55,7 @@ class InformerCluster:
 
     def __init__(self, services: Informer, slices: Informer) -> None:
         self._services, self._slices = services, slices
-        services.add_index("namespace", lambda obj: [obj["metadata"]["namespace"]])
+        services.add_index("namespace", lambda obj: [namespace_of(obj)])
         services.add_index("address", cluster_ips)
         slices.add_index("service", service_of)
         slices.add_index("address", endpoint_addresses)
@@ -213,8 +213,8 @@ class _Run:
         """Services do. Of the slices, those of headless Services have records, and those of kube-dns tell which clients are nodes."""
         if "spec" in obj:
             return True
-        namespace = obj["metadata"]["namespace"]
-        name = (obj["metadata"].get("labels") or {}).get(SERVICE_NAME, "")
+        namespace = namespace_of(obj)
+        name = labels_of(obj).get(SERVICE_NAME, "")
         owner = self._services.get(name, namespace)
         return (namespace, name) == (NAMESPACE, NAME) or (owner is not None and not cluster_ips(owner))
 
@@ -241,7 +241,7 @@ class _Run:
         """Return the Node. Its pods may ask also where their ranges are others than the cluster file's: `allocateNodeCIDRs: false`."""
         node = await self._context.client.get(NODES, self._context.name)
         for clients in (self._clients, self._readers):
-            clients.add((node.get("spec") or {}).get("podCIDRs") or ())
+            clients.add(spec_of(node).get("podCIDRs") or ())
         return node
 
     def _metrics(self) -> bytes:
@@ -312,7 +312,7 @@ class _Run:
                     await self._context.client.delete(ENDPOINT_SLICES, self._slice_name, NAMESPACE)
                 await self._context.client.create(ENDPOINT_SLICES, wanted)
             else:
-                wanted["metadata"]["resourceVersion"] = have["metadata"]["resourceVersion"]
+                wanted["metadata"]["resourceVersion"] = resource_version_of(have)
                 await self._context.client.update(ENDPOINT_SLICES, wanted)
 
 
@@ -323,7 +323,7 @@ def endpoint_slice(name: str, node: Object, addresses: Sequence[str], port: int)
 
 
 def _foreign(have: Object, wanted: Object) -> bool:
-    owners = {o.get("uid") for o in have["metadata"].get("ownerReferences") or ()}
+    owners = {o.get("uid") for o in owner_references_of(have)}
     return wanted["metadata"]["ownerReferences"][0]["uid"] not in owners
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from moorings_core.ports.dns import MANAGED_BY, SERVICE_NAME, SLICE_CONTROLLER
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, is_deleting, labels_of, name_of
 
 SPEC = ("type", "externalName", "clusterIP", "clusterIPs")
 PORT = ("name", "port", "protocol")
@@ -14,7 +14,7 @@ PORT = ("name", "port", "protocol")
 def trim_service(service: Object) -> Object:
     """Trim a Service. A headless one keeps its selector while the controller follows it."""
     spec = {k: v for k, v in service["spec"].items() if k in SPEC and v}
-    if spec.get("clusterIP") == "None" and service["spec"].get("selector") and not service["metadata"].get("deletionTimestamp"):
+    if spec.get("clusterIP") == "None" and service["spec"].get("selector") and not is_deleting(service):
         spec["selector"] = service["spec"]["selector"]
     return {"metadata": _identity(service), "spec": spec | {"ports": _ports(service["spec"])}}
 
@@ -23,9 +23,9 @@ def trim_slice(whole: str) -> Callable[[Object], Object]:
     """Return a function that trims a slice, except the one of the given name: this node's own, which is compared and written."""
 
     def kept(piece: Object) -> Object:
-        if piece["metadata"]["name"] == whole:
+        if name_of(piece) == whole:
             return piece
-        labels = piece["metadata"].get("labels") or {}
+        labels = labels_of(piece)
         name = labels.get(SERVICE_NAME)
         manager = {MANAGED_BY: SLICE_CONTROLLER} if labels.get(MANAGED_BY) == SLICE_CONTROLLER else {}
         metadata = _identity(piece) | ({"labels": {SERVICE_NAME: name} | manager} if name else {})

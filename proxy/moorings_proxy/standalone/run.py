@@ -19,7 +19,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig, ServicesConfig
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, spec_of, status_of
 from moorings_core.ports.proxy import Proxy, ProxySettings, StandaloneProxy
 from moorings_core.processes.standalone.connection import connect
 from moorings_proxy.component import ProxyComponent, ProxyObserver
@@ -105,7 +105,7 @@ def _follower(options: Options, context: NodeContext, observer: ProxyObserver) -
 
 async def _context(client: HttpClient, options: Options) -> NodeContext:
     node = await _node(client, options.node)
-    spec, status = (node or {}).get("spec") or {}, (node or {}).get("status") or {}
+    spec, status = spec_of(node or {}), status_of(node or {})
     listed = tuple(str(a["address"]) for a in status.get("addresses") or () if a.get("type") == "InternalIP")
     addresses = listed or ((options.address,) if options.address else ())
     pods = options.pod_cidrs or tuple(spec.get("podCIDRs") or filter(None, [spec.get("podCIDR")]))

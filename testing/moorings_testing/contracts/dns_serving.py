@@ -12,7 +12,7 @@ import pytest
 
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICES
 from moorings_core.ports import dns
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, name_of, uid_of
 from moorings_testing.builders import node, service
 from moorings_testing.netlab import NODE, WORLD
 from moorings_testing.waiting import until
@@ -53,7 +53,7 @@ class Serving(DnsWorld):
             cluster.expect(DNS_SERVICE, "A", cluster.dns_ip)
         cluster.stop()
         cluster.delete(NODES, N1, "")
-        uid = cluster.create(node(N1, ip=NODE))["metadata"]["uid"]
+        uid = uid_of(cluster.create(node(N1, ip=NODE)))
         cluster.start()
 
         async def is_new() -> bool:
@@ -94,7 +94,7 @@ class Serving(DnsWorld):
         piece["endpoints"] = [endpoint("10.64.1.5", ready=False), endpoint("10.64.1.6")]
         cluster.call(cluster.api.client.update(ENDPOINT_SLICES, piece))
         cluster.expect(DB, "A", "10.64.1.6")
-        cluster.delete(ENDPOINT_SLICES, piece["metadata"]["name"])
+        cluster.delete(ENDPOINT_SLICES, name_of(piece))
         cluster.delete(SERVICES, "web")
         cluster.expect(DB, "A", rcode="NXDOMAIN")
         cluster.expect(WEB, "A", rcode="NXDOMAIN")

@@ -17,7 +17,7 @@ from moorings_core.kubernetes.api.admission.node_restriction import NodeRestrict
 from moorings_core.kubernetes.api.requests.context import User
 from moorings_core.ports.client import ObjectList, WatchEvent
 from moorings_core.ports.errors import Forbidden, ServiceUnavailable
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, name_of
 from moorings_testing.api import AUTHENTICATED, InMemoryApi
 from moorings_testing.client import UserClient
 from moorings_testing.waiting import POLL_SECONDS
@@ -89,6 +89,6 @@ class NodeClient(UserClient):
 async def node_client(api: InMemoryApi, node: str) -> NodeClient:
     """Return the client of a node, with the roles that nodes have in every cluster."""
     for resource, obj in bootstrap_policy.objects():
-        if obj["metadata"]["name"] == bootstrap_policy.NODE_ROLE:
+        if name_of(obj) == bootstrap_policy.NODE_ROLE:
             await api.client.create(resource, obj)
     return NodeClient(api, node)

@@ -17,7 +17,7 @@ from moorings_cloud.metal.bgp import Route, parse_community
 from moorings_cloud.metal.pool_objects import choose_pools
 from moorings_cloud.metal.pools import Pool, Range
 from moorings_core.ports.network import NetworkError
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, name_of, spec_of
 
 from .definitions import BFD_PROFILES, BGP_ADVERTISEMENTS, COMMUNITIES, L2_ADVERTISEMENTS, PEERS, POOLS, SPECS
 from .peers import Selectors, bfd_interval, parse_peer
@@ -69,12 +69,12 @@ class Configuration:
         self.warnings: dict[tuple[Resource, str], str] = {}
         own, self.own_problems = choose_pools(fixed, objects.get(pool_definition.POOLS, ()), reserved)
         readable = self._read(POOLS, dict)
-        self._pool_objects = [pool for pool in objects.get(POOLS, ()) if pool["metadata"]["name"] in readable]
+        self._pool_objects = [pool for pool in objects.get(POOLS, ()) if name_of(pool) in readable]
         self.pools, problems = choose_pools(own, self._pool_objects, reserved)
         self.warnings |= {(POOLS, name): f"The object is not used: {problem}" for name, problem in problems.items()}
         self._metallb_pools = frozenset(pool.name for pool in self.pools[len(own) :])
         advertisements = [*objects.get(L2_ADVERTISEMENTS, ()), *objects.get(BGP_ADVERTISEMENTS, ())]
-        self._governed = self._metallb_pools.union(*((obj.get("spec") or {}).get("ipAddressPools") or () for obj in advertisements))
+        self._governed = self._metallb_pools.union(*(spec_of(obj).get("ipAddressPools") or () for obj in advertisements))
         aliases = (alias for spec in self._read(COMMUNITIES, dict).values() for alias in spec.get("communities") or ())
         self._aliases = {alias.get("name"): alias.get("value", "") for alias in aliases}
         self.peers = self._read(PEERS, partial(parse_peer, bfd_intervals=self._read(BFD_PROFILES, bfd_interval), passwords=passwords or {}))
@@ -107,8 +107,8 @@ class Configuration:
         """Return the usable objects of a kind by name, the oldest first, and note what is wrong with the others."""
         values = {}
         for obj in sorted(self._objects.get(resource, ()), key=_age):
-            name = obj["metadata"]["name"]
-            spec = obj.get("spec") or {}
+            name = name_of(obj)
+            spec = spec_of(obj)
             used = {field for field, value in spec.items() if value}
             try:
                 if unsupported := used & UNSUPPORTED | used - SPECS[resource].keys():
@@ -124,7 +124,7 @@ class Configuration:
         pools = frozenset(spec.get("ipAddressPools") or ())
         if spec.get("ipAddressPoolSelectors") or not pools:
             selected = filter(Selectors.parse(spec, "ipAddressPoolSelectors").match, self._pool_objects)
-            pools |= self._metallb_pools.intersection(pool["metadata"]["name"] for pool in selected)
+            pools |= self._metallb_pools.intersection(name_of(pool) for pool in selected)
         if not 0 <= spec.get("localPref", 0) < 1 << 32:
             raise ValueError("spec.localPref: expected a number from 0 to 4294967295")
         communities = (parse_community(self._aliases.get(text, text).removeprefix("large:")) for text in spec.get("communities") or ())
@@ -167,4 +167,4 @@ class Configuration:
 
 
 def _age(obj: Object) -> tuple[str, str]:
-    return obj["metadata"].get("creationTimestamp", ""), obj["metadata"]["name"]
+    return obj["metadata"].get("creationTimestamp", ""), name_of(obj)

@@ -10,7 +10,7 @@ from moorings_core.base.addresses import parse_address
 from moorings_core.base.scheme.selectors import LabelSelector, from_label_selector
 from moorings_core.base.values.durations import parse_duration
 from moorings_core.network.bird.sessions import parse_config
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of
 
 BGP_PORT = 179
 HOLD_SECONDS = 90
@@ -36,7 +36,7 @@ class Selectors:
 
     def match(self, obj: Object) -> bool:
         """Whether an object is selected."""
-        labels = obj["metadata"].get("labels") or {}
+        labels = labels_of(obj)
         return not self.selectors or any(selector.matches(labels) for selector in self.selectors)
 
 

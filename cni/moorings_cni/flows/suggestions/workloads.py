@@ -12,7 +12,7 @@ from moorings_core.client.paging import all_of
 from moorings_core.client.resources import CRON_JOBS, DAEMON_SETS, DEPLOYMENTS, PODS, STATEFUL_SETS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Forbidden
-from moorings_core.ports.objects import Key, Object, key_of, labels_of, name_of
+from moorings_core.ports.objects import Key, Object, key_of, labels_of, name_of, owner_references_of
 
 CHANGING_LABEL = re.compile(
     r"(.*[/-])?(pod-template-hash|pod-template-generation|controller-revision-hash|controller-uid|pod-name|pod-index|job-completion-index)"
@@ -84,7 +84,7 @@ class Workloads:
                 return workload
         if pod is None:
             return None
-        owners = (owner["name"] for owner in pod["metadata"].get("ownerReferences") or () if owner.get("controller"))
+        owners = (owner["name"] for owner in owner_references_of(pod) if owner.get("controller"))
         return Workload(Key(key.namespace, next(owners, key.name)), tuple(sorted(_lasting(labels_of(pod)).items())))
 
 

@@ -41,7 +41,7 @@ async def rotate(
 
 
 def _chosen(nodes: Sequence[Object], names: Sequence[str]) -> list[Object]:
-    by_name = {node["metadata"]["name"]: node for node in nodes}
+    by_name = {name_of(node): node for node in nodes}
     with_key = {name: node for name, node in by_name.items() if annotation_of(node, WIREGUARD_KEY)}
     for name in names:
         if name not in by_name:
@@ -55,7 +55,7 @@ def _chosen(nodes: Sequence[Object], names: Sequence[str]) -> list[Object]:
 
 async def _new_key(client: Client, node: Object, wait: float) -> str:
     """A node announces a key only once it is on its disk and in its device."""
-    name = node["metadata"]["name"]
+    name = name_of(node)
     old = annotation_of(node, WIREGUARD_KEY)
     try:
         async with asyncio.timeout(wait):

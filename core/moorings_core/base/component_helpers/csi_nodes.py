@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 
 from moorings_core.base.scheme.selectors import from_label_selector
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 
 def drivers_by_node(csi_nodes: Sequence[Object]) -> dict[str, set[str]]:
     """Return the names of the drivers that have registered, by node."""
-    return {each["metadata"]["name"]: {driver["name"] for driver in each["spec"].get("drivers") or ()} for each in csi_nodes}
+    return {name_of(each): {driver["name"] for driver in each["spec"].get("drivers") or ()} for each in csi_nodes}
 
 
 def capacity_test(capacities: Sequence[Object], storage_class: str) -> Callable[[Mapping[str, str]], bool]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, annotations_of, name_of
 
 PREFIX = "csi.storage.k8s.io/"
 PROVISIONER = "provisioner"
@@ -84,14 +84,14 @@ def deletion_annotations(kind: str, secret: Key | None) -> dict[str, str]:
 
 def for_deletion(kind: str, obj: Object) -> Key | None:
     """Return the deletion secret that an object's annotations record."""
-    annotations, prefix = obj["metadata"].get("annotations") or {}, DELETION[kind]
+    annotations, prefix = annotations_of(obj), DELETION[kind]
     name = annotations.get(f"{prefix}name")
     return Key(annotations.get(f"{prefix}namespace", ""), name) if name else None
 
 
 def for_listing(content: Object, parameters: Mapping[str, str]) -> Key | None:
     """Return the secret for listing the snapshot of a content, by the parameters of its class. Raises ValueError."""
-    return reference(SNAPSHOTTER_LIST, parameters, {"volumesnapshotcontent.name": content["metadata"]["name"]})
+    return reference(SNAPSHOTTER_LIST, parameters, {"volumesnapshotcontent.name": name_of(content)})
 
 
 def of_volume(volume: Object, field: str) -> Key | None:

@@ -8,7 +8,7 @@ from ipaddress import ip_address
 from moorings_core.base.bounded_cache import memoize
 from moorings_core.base.limits import MAX_EGRESS_ADDRESSES
 from moorings_core.ports.network import EGRESS_ADDRESSES, EGRESS_LEASE
-from moorings_core.ports.objects import Object, annotation_of
+from moorings_core.ports.objects import Object, annotation_of, name_of, spec_of, uid_of
 
 LEASE_NAMESPACE = "kube-system"
 
@@ -54,7 +54,7 @@ def trimmed(namespace: Object) -> Object:
 
 def lease_owner(namespace: Object) -> Object:
     """Return an owner reference. Nodes may not delete Leases, so an address's Lease belongs to the Namespaces that list the address."""
-    return {"apiVersion": "v1", "kind": "Namespace", "name": namespace["metadata"]["name"], "uid": namespace["metadata"]["uid"]}
+    return {"apiVersion": "v1", "kind": "Namespace", "name": name_of(namespace), "uid": uid_of(namespace)}
 
 
 def lease_metadata(prefix: str, address: str, namespace: Object) -> Object:
@@ -75,4 +75,4 @@ def leased_address(lease: Object) -> str:
 
 def holder_of(lease: Object | None) -> str:
     """Return the node that a Lease names; "" if it is released."""
-    return str(((lease or {}).get("spec") or {}).get("holderIdentity") or "")
+    return str(spec_of(lease or {}).get("holderIdentity") or "")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 
 from .conditions import is_ready
 
@@ -15,7 +15,7 @@ def fences(csi_driver: Object | None) -> bool:
     """Whether a driver fences."""
     if csi_driver is None or csi_driver["spec"].get("attachRequired") is False:
         return False
-    return (csi_driver["metadata"].get("annotations") or {}).get(FENCES) == "true"
+    return annotations_of(csi_driver).get(FENCES) == "true"
 
 
 def is_lost(node: Object | None) -> bool:

@@ -7,12 +7,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of, name_of
 
 
 def is_selected(labels: Mapping[str, str], node_affinity: Object, node: Object) -> bool:
     """Whether the node has the labels of a pod's nodeSelector, and what its node affinity requires."""
-    own = node["metadata"].get("labels", {})
+    own = labels_of(node)
     if any(own.get(key) != value for key, value in labels.items()):
         return False
     required = node_affinity.get("requiredDuringSchedulingIgnoredDuringExecution")
@@ -29,8 +29,8 @@ def matches_term(term: Object, node: Object) -> bool:
     expressions, fields = term.get("matchExpressions", ()), term.get("matchFields", ())
     if not expressions and not fields:
         return False
-    labels = node["metadata"].get("labels", {})
-    names = {"metadata.name": node["metadata"]["name"]}
+    labels = labels_of(node)
+    names = {"metadata.name": name_of(node)}
     return all(_holds(e, labels) for e in expressions) and all(_holds(f, names) for f in fields)
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from fractions import Fraction
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 from .resource_lists import parse_resources
 from .restart_policy import restarts_all
@@ -34,7 +34,7 @@ def required_for_update(old: Object, new: Object) -> tuple[str, ...]:
 
 def missing_features(needed: Sequence[str], node: Object) -> list[str]:
     """Return which of these a node does not declare."""
-    declared = (node.get("status") or {}).get("declaredFeatures") or ()
+    declared = status_of(node).get("declaredFeatures") or ()
     return [feature for feature in needed if feature not in declared]
 
 

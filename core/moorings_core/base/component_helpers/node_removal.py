@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from moorings_core.base.scheme.selectors import from_label_selector
 from moorings_core.ports.losses import Loss, LossKind, ObjectName, Waiver, enumeration
-from moorings_core.ports.objects import Key, Object, annotation_of, annotations_of, is_deleting, key_of, labels_of, name_of
+from moorings_core.ports.objects import Key, Object, annotation_of, annotations_of, is_deleting, key_of, labels_of, name_of, status_of
 
 from . import pod_references
 from .conditions import is_ready
@@ -239,7 +239,7 @@ def _is_open(node: Object) -> bool:
 
 
 def _is_live(pod: Object) -> bool:
-    return not is_deleting(pod) and (pod.get("status") or {}).get("phase") not in ("Succeeded", "Failed")
+    return not is_deleting(pod) and status_of(pod).get("phase") not in ("Succeeded", "Failed")
 
 
 def _claim_of(volume: Object) -> Key | None:

@@ -5,7 +5,7 @@ Source: k8s.io/dynamic-resource-allocation, resourceclaim (Name, PodClaims, IsRe
 
 from __future__ import annotations
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, owner_references_of, status_of, uid_of
 
 
 def has_claims(pod: Object) -> bool:
@@ -15,13 +15,13 @@ def has_claims(pod: Object) -> bool:
 
 def claim_names(pod: Object) -> dict[str, str | None]:
     """Return the claim of each entry of spec.resourceClaims: None where it is still to be generated, "" where none is needed."""
-    generated = {s["name"]: s.get("resourceClaimName") or "" for s in (pod.get("status") or {}).get("resourceClaimStatuses") or ()}
+    generated = {s["name"]: s.get("resourceClaimName") or "" for s in status_of(pod).get("resourceClaimStatuses") or ()}
     return {e["name"]: e.get("resourceClaimName") or generated.get(e["name"]) for e in pod["spec"].get("resourceClaims") or ()}
 
 
 def extended_claim(pod: Object) -> Object:
     """Return status.extendedResourceClaimStatus, {} without one."""
-    return (pod.get("status") or {}).get("extendedResourceClaimStatus") or {}
+    return status_of(pod).get("extendedResourceClaimStatus") or {}
 
 
 def used_claims(pod: Object) -> dict[str, bool]:
@@ -33,24 +33,24 @@ def used_claims(pod: Object) -> dict[str, bool]:
 
 def is_owner(pod: Object, claim: Object) -> bool:
     """Whether a claim was generated for a pod."""
-    return any(o.get("controller") and o["uid"] == pod["metadata"]["uid"] for o in claim["metadata"].get("ownerReferences") or ())
+    return any(o.get("controller") and o["uid"] == uid_of(pod) for o in owner_references_of(claim))
 
 
 def consumers(claim: Object) -> list[Object]:
     """Return status.reservedFor."""
-    return (claim.get("status") or {}).get("reservedFor") or []
+    return status_of(claim).get("reservedFor") or []
 
 
 def is_reserved_for(pod: Object, claim: Object) -> bool:
     """Whether a pod may use a claim."""
-    return any(consumer["uid"] == pod["metadata"]["uid"] for consumer in consumers(claim))
+    return any(consumer["uid"] == uid_of(pod) for consumer in consumers(claim))
 
 
 def allocated_devices(claim: Object) -> list[Object]:
     """Return the results of a claim's allocation."""
-    return (((claim.get("status") or {}).get("allocation") or {}).get("devices") or {}).get("results") or []
+    return ((status_of(claim).get("allocation") or {}).get("devices") or {}).get("results") or []
 
 
 def is_allocated(claim: Object) -> bool:
     """Whether a claim has an allocation, which may be empty."""
-    return (claim.get("status") or {}).get("allocation") is not None
+    return status_of(claim).get("allocation") is not None

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 
 def secrets(pod: Object) -> set[str]:
@@ -33,7 +33,7 @@ def claims(pod: Object) -> set[str]:
         if volume.get("persistentVolumeClaim"):
             found.add(volume["persistentVolumeClaim"]["claimName"])
         elif volume.get("ephemeral"):
-            found.add(f"{pod['metadata']['name']}-{volume['name']}")
+            found.add(f"{name_of(pod)}-{volume['name']}")
     return found
 
 

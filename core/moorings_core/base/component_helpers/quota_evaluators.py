@@ -12,7 +12,7 @@ from fractions import Fraction
 
 from moorings_core.base.scheme.selectors import LabelSelector, Requirement
 from moorings_core.base.values.names import is_native
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of, status_of
 
 from .qos import qos_class
 from .resource_lists import (
@@ -193,7 +193,7 @@ def _claim(claim: Object) -> ResourceList:
     found = {"persistentvolumeclaims": ONE, "count/persistentvolumeclaims": ONE}
     asked = ((claim["spec"].get("resources") or {}).get("requests") or {}).get("storage")
     if asked is not None:
-        held = ((claim.get("status") or {}).get("allocatedResources") or {}).get("storage")
+        held = (status_of(claim).get("allocatedResources") or {}).get("storage")
         wanted = [parse_quantity(text) for text in (asked, held) if text is not None]
         most = max(wanted, key=lambda a: a.value)
         found["requests.storage"] = Quantity(Fraction(-(-most.value.numerator // most.value.denominator)), most.binary)
@@ -217,7 +217,7 @@ def _claim_in_scope(condition: Object, claim: Object) -> bool:
 
 def volume_attributes_classes(claim: Object) -> set[str]:
     """Return the VolumeAttributesClasses that a claim counts for: the wanted one, and those that its volume has or is given."""
-    status = claim.get("status") or {}
+    status = status_of(claim)
     names = [claim["spec"].get("volumeAttributesClassName"), status.get("currentVolumeAttributesClassName")]
     names.append((status.get("modifyVolumeStatus") or {}).get("targetVolumeAttributesClassName"))
     return {name for name in names if name}
@@ -225,7 +225,7 @@ def volume_attributes_classes(claim: Object) -> set[str]:
 
 def _devices(claim: Object) -> ResourceList:
     found = {count_name(("resource.k8s.io", "resourceclaims")): ONE}
-    for request in ((claim.get("spec") or {}).get("devices") or {}).get("requests") or ():
+    for request in (spec_of(claim).get("devices") or {}).get("requests") or ():
         choices = request.get("firstAvailable") or ([request["exactly"]] if request.get("exactly") else [])
         most: ResourceList = {}
         for choice in choices:

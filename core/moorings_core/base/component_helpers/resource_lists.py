@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from moorings_core.base.values.names import HUGE_PAGES
 from moorings_core.base.values.quantity import parse, render
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 from .sidecars import is_sidecar
 
@@ -82,7 +82,7 @@ def total_pod_resources(pod: Object, field: str, *, overhead: bool = False, actu
     total = aggregate_container_resources(pod, field, _held(pod, field) if actual else {})
     own = parse_resources((pod["spec"].get("resources") or {}).get(field))
     if own and actual:
-        own = max_resources(own, _given(pod.get("status") or {}, field))
+        own = max_resources(own, _given(status_of(pod), field))
     total |= {name: value for name, value in own.items() if is_pod_level_resource(name)}
     extra = parse_resources(pod["spec"].get("overhead")) if overhead else {}
     if field == "limits":
@@ -131,7 +131,7 @@ def _sum(lists: Iterable[ResourceList]) -> ResourceList:
 
 def _held(pod: Object, field: str) -> dict[str, ResourceList]:
     """Return the resources that containers have by their status."""
-    status = pod.get("status") or {}
+    status = status_of(pod)
     found: dict[str, ResourceList] = {}
     for container in [*(status.get("containerStatuses") or ()), *(status.get("initContainerStatuses") or ())]:
         found[container["name"]] = _given(container, field)

@@ -9,7 +9,7 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, name_of
 
 DEFAULT = ("storageclass.kubernetes.io/is-default-class", "storageclass.beta.kubernetes.io/is-default-class")
 ANNOTATION = "volume.beta.kubernetes.io/storage-class"
@@ -20,14 +20,14 @@ STAGE_SECRET = ("csi.storage.k8s.io/node-stage-secret-name", "csi.storage.k8s.io
 
 def class_of(obj: Object) -> str:
     """Return the name of the StorageClass of a PersistentVolumeClaim or a PersistentVolume; "" without one."""
-    annotated = (obj["metadata"].get("annotations") or {}).get(ANNOTATION)
+    annotated = annotations_of(obj).get(ANNOTATION)
     return str((obj["spec"].get("storageClassName") or "") if annotated is None else annotated)
 
 
 def noted_parameters(volume: Object) -> dict[str, str] | None:
     """Return the class parameters that a volume was created with, or None if it has no valid note of them."""
     with suppress(ValueError, TypeError, RecursionError):
-        return dict(json.loads((volume["metadata"].get("annotations") or {}).get(MADE_WITH, "")))
+        return dict(json.loads(annotations_of(volume).get(MADE_WITH, "")))
     return None
 
 
@@ -53,7 +53,7 @@ def restoring_class(volume: Object, classes: Iterable[Object]) -> Object | None:
         return noted is None or all((storage_class.get("parameters") or {}).get(name) == noted.get(name) for name in STAGE_SECRET)
 
     def rank(storage_class: Object) -> tuple[bool, bool, str]:
-        name = storage_class["metadata"]["name"]
+        name = name_of(storage_class)
         return name != class_of(volume), (storage_class.get("parameters") or {}) != noted, name
 
     return min(filter(has_secret, classes), key=rank, default=None)
@@ -61,12 +61,12 @@ def restoring_class(volume: Object, classes: Iterable[Object]) -> Object | None:
 
 def asks_for_class(claim: Object) -> bool:
     """Whether a claim specifies a class, even an empty one: the others get the default."""
-    return claim["spec"].get("storageClassName") is not None or ANNOTATION in (claim["metadata"].get("annotations") or {})
+    return claim["spec"].get("storageClassName") is not None or ANNOTATION in annotations_of(claim)
 
 
 def is_default(storage_class: Object) -> bool:
     """Whether claims that ask for no class get this one."""
-    annotations = storage_class["metadata"].get("annotations") or {}
+    annotations = annotations_of(storage_class)
     return any(annotations.get(mark) == "true" for mark in DEFAULT)
 
 

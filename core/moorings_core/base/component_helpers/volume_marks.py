@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from moorings_core.ports.objects import Object, annotation_of, annotations_of
+from moorings_core.ports.objects import Object, annotation_of, annotations_of, labels_of, owner_references_of
 
 GROUP = "storage.moorings.dev"
 TASK_PLURALS = {"VolumeBackup": "volumebackups", "VolumeRestore": "volumerestores", "RepositoryRequest": "repositoryrequests"}
@@ -42,12 +42,12 @@ def is_task_reference(owner: Object) -> bool:
 
 def move_of(obj: Object) -> str:
     """Return the uid of the move that has made an object, or ""."""
-    return str((obj["metadata"].get("labels") or {}).get(MOVE, ""))
+    return str(labels_of(obj).get(MOVE, ""))
 
 
 def owning_moves(obj: Object) -> list[str]:
     """Return the uids of an object's owners of the kind VolumeMove, and of backup tasks, which use the same movers."""
-    owners = obj["metadata"].get("ownerReferences") or ()
+    owners = owner_references_of(obj)
     return [owner["uid"] for owner in owners if owner["kind"] == "VolumeMove" or is_task_reference(owner)]
 
 

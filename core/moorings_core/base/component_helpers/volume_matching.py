@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator
 
 from moorings_core.base.scheme.selectors import from_label_selector
 from moorings_core.base.values.quantity import to_int
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of, name_of, resource_version_of, status_of, uid_of
 
 from .storage_class import class_of
 from .volume_marks import move_of
@@ -39,12 +39,12 @@ def candidates(claim: Object, volumes: Iterable[Object]) -> list[Object]:
                 return [volume]
         elif not filled and is_free(volume) and not mismatch(claim, volume) and is_selected(claim, volume):
             found.append(volume)
-    return sorted(found, key=lambda v: (size(str(v["spec"]["capacity"]["storage"])), v["metadata"]["name"]))
+    return sorted(found, key=lambda v: (size(str(v["spec"]["capacity"]["storage"])), name_of(v)))
 
 
 def is_bound_to(volume: Object, claim: Object) -> bool:
     """Whether a volume names this very claim, and not just one of its name."""
-    return bool((volume["spec"].get("claimRef") or {}).get("uid") == claim["metadata"]["uid"])
+    return bool((volume["spec"].get("claimRef") or {}).get("uid") == uid_of(claim))
 
 
 def is_reserved_for(volume: Object, claim: Object) -> bool:
@@ -60,7 +60,7 @@ def is_free(volume: Object) -> bool:
 
     Nothing makes local volumes, so there the phase is waited for, as upstream does: who recycles them deletes those in other phases.
     """
-    spec, phase = volume["spec"], (volume.get("status") or {}).get("phase")
+    spec, phase = volume["spec"], status_of(volume).get("phase")
     return not spec.get("claimRef") and ("local" not in spec or phase == "Available")
 
 
@@ -83,13 +83,13 @@ def has_mode_of(claim: Object, volume: Object) -> bool:
 def is_selected(claim: Object, volume: Object) -> bool:
     """Whether the selector of the claim allows the volume."""
     selector = claim["spec"].get("selector")
-    return selector is None or from_label_selector(selector).matches(volume["metadata"].get("labels") or {})
+    return selector is None or from_label_selector(selector).matches(labels_of(volume))
 
 
 def _mismatches(claim: Object, volume: Object) -> Iterator[str]:
     spec, wanted = volume["spec"], claim["spec"]
     if "deletionTimestamp" in volume["metadata"]:
-        yield f'the volume is marked for deletion "{volume["metadata"]["name"]}"'
+        yield f'the volume is marked for deletion "{name_of(volume)}"'
     request = ((wanted.get("resources") or {}).get("requests") or {}).get("storage", "0")
     if size(str(spec["capacity"]["storage"])) < size(str(request)):
         yield "requested PV is too small"
@@ -110,6 +110,6 @@ def reservation(claim: Object, volume: Object) -> Object:
     reference |= {k: metadata[k] for k in ("name", "namespace", "uid", "resourceVersion")}
     annotations = {} if volume["spec"].get("claimRef") else {BOUND_BY_CONTROLLER: "yes"}
     return {
-        "metadata": {"annotations": annotations, "resourceVersion": volume["metadata"]["resourceVersion"]},
+        "metadata": {"annotations": annotations, "resourceVersion": resource_version_of(volume)},
         "spec": {"claimRef": reference},
     }

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 from .node_affinity import matches_node_selector
 
@@ -22,7 +22,7 @@ def is_node_path(volume: Object) -> bool:
 
 def is_released(volume: Object) -> bool:
     """Whether a volume's claim is gone or has moved away."""
-    return (volume.get("status") or {}).get("phase") == "Released"
+    return status_of(volume).get("phase") == "Released"
 
 
 def is_stranded(volume: Object, nodes: Iterable[Object]) -> bool:

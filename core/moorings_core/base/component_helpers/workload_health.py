@@ -14,7 +14,7 @@ from datetime import datetime
 from typing import NamedTuple
 
 from moorings_core.ports.losses import ObjectName
-from moorings_core.ports.objects import Object, condition_of, is_deleting, key_of, labels_of, uid_of
+from moorings_core.ports.objects import Object, condition_of, is_deleting, key_of, labels_of, owner_references_of, status_of, uid_of
 
 from .conditions import is_ready
 
@@ -127,7 +127,7 @@ def of_workloads(
                 continue
             wanted = controller["spec"].get("replicas", 1)
             if kind == "DaemonSet":
-                wanted = (controller.get("status") or {}).get("desiredNumberScheduled", 0) - misplaced[uid]
+                wanted = status_of(controller).get("desiredNumberScheduled", 0) - misplaced[uid]
             yield Reading(ObjectName.of(kind, controller), uid, READY_PODS, Level(min(ready[uid], wanted), wanted), started[uid])
     for uid, name in others.items():
         wanted = present[uid] - misplaced[uid] if name.kind == "Node" else present[uid]
@@ -152,14 +152,14 @@ def of_services(services: Iterable[Object], slices: Iterable[Object]) -> Iterato
         name = ObjectName.of("Service", service)
         yield Reading(name, uid_of(service), ENDPOINTS, Level(int(key_of(service) in served), int(key_of(service) in backed)))
         if service["spec"].get("type") == "LoadBalancer":
-            balancer = (service.get("status") or {}).get("loadBalancer") or {}
+            balancer = status_of(service).get("loadBalancer") or {}
             yield Reading(name, uid_of(service), ADDRESS, Level(1 if balancer.get("ingress") else 0, 1))
 
 
 def of_claims(claims: Iterable[Object]) -> Iterator[Reading]:
     """Yield whether each claim has its volume. A Pending one may be waiting for its first pod."""
     for claim in claims:
-        phase = (claim.get("status") or {}).get("phase", "Pending")
+        phase = status_of(claim).get("phase", "Pending")
         if phase != "Pending" and not is_deleting(claim):
             yield Reading(ObjectName.of("PersistentVolumeClaim", claim), uid_of(claim), BINDING, Level(int(phase == "Bound"), 1))
 
@@ -180,12 +180,12 @@ def probe_seconds(pods: Iterable[Object]) -> float:
 def is_expected_to_run(pod: Object) -> bool:
     """Whether a pod has neither ended nor been deleted. A failed one still counts if no controller replaces it."""
     endings = ("Succeeded", "Failed") if owner_of(pod) else ("Succeeded",)
-    return not is_deleting(pod) and (pod.get("status") or {}).get("phase") not in endings
+    return not is_deleting(pod) and status_of(pod).get("phase") not in endings
 
 
 def owner_of(obj: Object) -> Object:
     """Return the reference to an object's controller, which is empty if it has none."""
-    return next((owner for owner in obj["metadata"].get("ownerReferences") or () if owner.get("controller")), {})
+    return next((owner for owner in owner_references_of(obj) if owner.get("controller")), {})
 
 
 def _workload_of(pod: Object, known: Mapping[str, Object]) -> tuple[ObjectName, str]:

@@ -16,7 +16,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.asymmetric.types import CertificatePublicKeyTypes
 from cryptography.x509.oid import NameOID
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 
 from .authority import CLOCK_SKEW, LEAF_DAYS, Authority, Certificate, key_pem
 from .trust_bundle import certificates_of
@@ -54,7 +54,7 @@ def request(present: Certificate, prefix: str) -> tuple[Object, bytes]:
 
 def answer(authority: Authority, csr: Object, now: datetime) -> bytes:
     """Return the certificate for a node's request. Raises NotRenewable unless the node has a valid one of its name, with its key."""
-    annotations, spec = csr["metadata"].get("annotations") or {}, csr["spec"]
+    annotations, spec = annotations_of(csr), csr["spec"]
     present = _issued_by(authority, annotations.get(PRESENT, "").encode())
     names = [
         [each.value for each in present.subject.get_attributes_for_oid(oid)] for oid in (NameOID.COMMON_NAME, NameOID.ORGANIZATION_NAME)

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 Cell = Callable[[Object, datetime.datetime], Any]
 NONE = "<none>"
@@ -109,5 +109,5 @@ def since(path: str) -> Cell:
     return lambda obj, now: format_age(read(obj, now), now)
 
 
-NAME = Column("Name", lambda obj, _: obj["metadata"]["name"], format="name")
+NAME = Column("Name", lambda obj, _: name_of(obj), format="name")
 AGE = Column("Age", since("metadata.creationTimestamp"))

@@ -9,7 +9,7 @@ from typing import Literal
 from moorings_core.base.addresses import family_of, parse_address
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.gateway import SERVED_PORTS, SOURCE_ADDRESSES
-from moorings_core.ports.objects import Key, Object, annotation_of, key_of, name_of
+from moorings_core.ports.objects import Key, Object, annotation_of, key_of, name_of, status_of
 
 
 class Untraceable(MooringsError):
@@ -131,12 +131,12 @@ def _covers(host_ip: str, address: str) -> bool:
 
 
 def _pod_addresses(pod: Object) -> tuple[str, ...]:
-    status = pod.get("status") or {}
+    status = status_of(pod)
     if status.get("phase") in ("Succeeded", "Failed"):
         return ()
     return valid_addresses(entry.get("ip", "") for entry in status.get("podIPs") or ())
 
 
 def _node_addresses(node: Object) -> tuple[str, ...]:
-    entries = (node.get("status") or {}).get("addresses") or ()
+    entries = status_of(node).get("addresses") or ()
     return valid_addresses(entry["address"] for kind in ("InternalIP", "ExternalIP") for entry in entries if entry["type"] == kind)

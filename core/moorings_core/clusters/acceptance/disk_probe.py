@@ -15,7 +15,7 @@ from moorings_core.health.check.pod_exec import output_of
 from moorings_core.health.check.volumes import DATA
 from moorings_core.health.check.waiting import attempts
 from moorings_core.ports.findings import Failed
-from moorings_core.ports.objects import Object, Resource, condition_status, is_deleting, name_of
+from moorings_core.ports.objects import Object, Resource, condition_status, is_deleting, name_of, status_of
 
 NAMESPACE = "default"
 SIZE = 4 << 30
@@ -116,7 +116,7 @@ class DiskProbe:
         status: Object = {}
         async for _ in attempts(self.options.timeout):
             snapshot = await self.client.get(VOLUME_SNAPSHOTS, self.name, NAMESPACE)
-            status = snapshot.get("status") or {}
+            status = status_of(snapshot)
             if status.get("readyToUse"):
                 return quantity.to_int(status["restoreSize"])
         raise self._timeout("has no usable snapshot", status.get("error", {}).get("message", ""))

@@ -10,7 +10,7 @@ from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.client.resources import NODES
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.swaps.backend_swap import Phase, last_effective, phase_of
 from moorings_core.swaps.choice import Section
@@ -47,7 +47,7 @@ def of_swaps(swaps: Sequence[Object]) -> Iterator[Drift]:
     """Yield the sections with a swap that still runs, or that has failed and was not followed by a complete one. Pure."""
     for section, swap in last_effective(swaps).items():
         if phase_of(swap) is not Phase.COMPLETED:
-            yield Drift(str(section), f"backendswap/{swap['metadata']['name']} is {phase_of(swap)}", ApplyMethod.SWAP, section)
+            yield Drift(str(section), f"backendswap/{name_of(swap)} is {phase_of(swap)}", ApplyMethod.SWAP, section)
 
 
 async def of_nodes(client: Client, stored: ClusterConfig) -> list[Drift]:

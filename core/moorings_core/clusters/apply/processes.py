@@ -10,8 +10,9 @@ from moorings_core.client.resources import API_SERVER_LEASES, LEASES, NODES
 from moorings_core.clusters.restarts.messages import REPORT, SERVER_REPORT, Report, report_of
 from moorings_core.clusters.restarts.settings import OF_AGENTS, OF_SERVERS, is_within
 from moorings_core.kubernetes.api.identity_lease import NAMESPACE, address_of, is_live, status_of
+from moorings_core.ports import objects
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, name_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.swaps.directives import follows_directives, has_agent
 
@@ -76,13 +77,13 @@ async def _servers(client: Client) -> list[Process]:
 def _server(lease: Object, now: float) -> Process:
     status = status_of(lease)
     report = report_of(status[SERVER_REPORT]) if SERVER_REPORT in status else None
-    return Process(f"lease/{lease['metadata']['name']}", f"server {address_of(lease)}", is_live(lease, now), True, report)
+    return Process(f"lease/{name_of(lease)}", f"server {address_of(lease)}", is_live(lease, now), True, report)
 
 
 def _agent(node: Object) -> Process:
     """An agent that reports its node as not Ready still runs, and a restart may be the cure."""
-    name = node["metadata"]["name"]
-    conditions = (node.get("status") or {}).get("conditions") or ()
+    name = name_of(node)
+    conditions = objects.status_of(node).get("conditions") or ()
     is_running = any(condition["type"] == "Ready" and condition["status"] != "Unknown" for condition in conditions)
-    report = report_of((node["metadata"].get("annotations") or {}).get(REPORT)) if follows_directives(node) else None
+    report = report_of(annotations_of(node).get(REPORT)) if follows_directives(node) else None
     return Process(f"node/{name}", name, is_running, is_ready(node), report)

@@ -20,6 +20,7 @@ from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.config.passwords import extract_passwords
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Conflict, MooringsError
+from moorings_core.ports.objects import resource_version_of
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.stored_file import annotate
 from moorings_core.swaps.swapping import Say
@@ -125,7 +126,7 @@ class RollingRestart:
     async def _exchange(self, old: Restart | None, new: Restart | None) -> bool:
         """Replace the request, unless another command has been faster."""
         while restart_of(config_map := await self._client.get(CONFIG_MAPS, NAME, NAMESPACE)) == old:
-            metadata = {"resourceVersion": config_map["metadata"]["resourceVersion"], "annotations": {RESTART: new and encode(new)}}
+            metadata = {"resourceVersion": resource_version_of(config_map), "annotations": {RESTART: new and encode(new)}}
             with suppress(Conflict):
                 await self._client.patch(CONFIG_MAPS, NAME, NAMESPACE, {"metadata": metadata})
                 return True

@@ -18,7 +18,7 @@ from moorings_core.client.kubeconfig import load
 from moorings_core.client.problem_reports import node_problems
 from moorings_core.client.resources import NODES
 from moorings_core.config.installation import Flags
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, spec_of
 
 from . import host_addresses, install_checks, install_wait, join, process, systemd_units
 
@@ -98,7 +98,7 @@ def install(agent: AgentPlan, wait: float, *, foreground: bool) -> None:
 
 def flags_without_effect(flags: Flags, node: Object) -> Iterator[str]:
     """Yield what a Node that existed already has not taken from the flags. Pure."""
-    name, spec = node["metadata"]["name"], node.get("spec") or {}
+    name, spec = name_of(node), spec_of(node)
     present = [(taint["key"], taint.get("value", ""), taint["effect"]) for taint in spec.get("taints") or ()]
     for text in flags.values.get("--taint", ()):
         if tuple(parse_taint(text).values()) not in present:

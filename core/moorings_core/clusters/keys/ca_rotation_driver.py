@@ -32,7 +32,7 @@ from moorings_core.health.cluster_findings import some, version_of
 from moorings_core.kubernetes.api.identity_lease import address_of, list_live_leases, status_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError, NotFound, ServerTimeout, ServiceUnavailable
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, annotations_of, key_of, name_of, resource_version_of
 from moorings_core.ports.simulation import REAL_NODES
 
 from .certificates import ADMIN, signing_authority
@@ -71,7 +71,7 @@ class CaRotationDriver:
         with suppress(NotFound):
             secret = await self._ask(lambda client: client.get(SECRETS, SECRET, NAMESPACE))
             self._record = ca_rotation.newer(secret, self._record, self._keyring) or self._record
-            self._version = secret["metadata"]["resourceVersion"]
+            self._version = resource_version_of(secret)
         return self._record.phase if self._record else ""
 
     async def require_upgraded(self) -> None:
@@ -97,7 +97,7 @@ class CaRotationDriver:
     async def nodes_not_waited_for(self) -> list[str]:
         """Return the nodes that are not Ready, or were not when the present phase was published."""
         nodes = await self._ask(_nodes)
-        return [node["metadata"]["name"] for node in nodes if not is_ready(node) or _is_behind(node, self._present.serial)]
+        return [name_of(node) for node in nodes if not is_ready(node) or _is_behind(node, self._present.serial)]
 
     async def pods_from_before(self) -> list[str]:
         """Return the pods with a token that have run since before the present phase."""
@@ -132,7 +132,7 @@ class CaRotationDriver:
         secret = ca_rotation.seal(rotation, self._keyring)
         secret["metadata"] |= {"resourceVersion": self._version} if self._version else {}
         written = await self._ask(lambda client: (client.update if self._version else client.create)(SECRETS, secret))
-        self._record, self._version = rotation, written["metadata"]["resourceVersion"]
+        self._record, self._version = rotation, resource_version_of(written)
         self._require_none("servers", await self._wait_for_servers(rotation.serial))
         data = TrustBundle(rotation.serial, rotation.phase, rotation.bundle(rotation.serving)).as_data()
         await self._ask(lambda client: client.patch(CONFIG_MAPS, cluster_map.NAME, cluster_map.NAMESPACE, {"data": data}))
@@ -164,7 +164,7 @@ async def _nodes(client: HttpClient) -> list[Object]:
 
 async def _of_first_release(client: HttpClient) -> list[str]:
     servers = [address_of(lease) for lease in await list_live_leases(client) if status_of(lease)["version"] == release.FIRST_VERSION]
-    return servers + [node["metadata"]["name"] for node in await _nodes(client) if version_of(node) == release.FIRST_VERSION]
+    return servers + [name_of(node) for node in await _nodes(client) if version_of(node) == release.FIRST_VERSION]
 
 
 async def _servers_behind(client: HttpClient, serial: int) -> list[str]:
@@ -203,7 +203,7 @@ def _summary(node: Object) -> Object:
 
 
 def _is_behind(node: Object, serial: int) -> bool:
-    return (node["metadata"].get("annotations") or {}).get(REACHED) != str(serial)
+    return annotations_of(node).get(REACHED) != str(serial)
 
 
 def _has_token_since(pod: Object, since: datetime) -> bool:

@@ -18,7 +18,7 @@ from moorings_core.kubernetes.store.active_store import ActiveStore
 from moorings_core.kubernetes.store.encryption import MARK, EncryptedStore
 from moorings_core.kubernetes.store.store_choice import existing_store
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 SERVER_LEASES = "coordination.k8s.io/leases/kube-system/apiserver-"
 POLL_SECONDS = 0.5
@@ -57,7 +57,7 @@ def prepare(data: Path, config_file: Path | None, *, force: bool) -> RekeyPlan:
 def _is_own(lease: Object, data: Path) -> bool:
     address = address_of(lease)
     names = (identity_of(data, address), identity_of(data))
-    return lease["metadata"]["name"] in names and address in hosts_of((data / "pki" / "server.crt").read_bytes())
+    return name_of(lease) in names and address in hosts_of((data / "pki" / "server.crt").read_bytes())
 
 
 async def _running_servers(data: Path, choice: ActiveStore) -> list[Object]:

@@ -16,6 +16,7 @@ from moorings_core.clusters.install import install_wait
 from moorings_core.config import installation
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError
+from moorings_core.ports.objects import uid_of
 
 from .errors import Refused
 from .hosts import Host
@@ -70,7 +71,7 @@ class ApiAccess:
 
     async def _require_cluster(self, server: Host, uid: str, seconds: float) -> None:
         async def probe(client: HttpClient) -> str:
-            actual = (await client.get(NAMESPACES, "kube-system"))["metadata"]["uid"]
+            actual = uid_of(await client.get(NAMESPACES, "kube-system"))
             if actual != uid:
                 raise Refused(f"the server on {server.name} runs the cluster {actual}, not {uid}: was another one's backup restored there?")
             return ""

@@ -24,7 +24,7 @@ from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import Conflict
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.machines import POOL_LABEL
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of, name_of, resource_version_of
 
 from . import scripts
 from .errors import Refused, StepFailed
@@ -47,7 +47,7 @@ def entry_of(target: Target) -> Entry:
 
 async def read_nodes(client: HttpClient) -> dict[str, Object]:
     """Return the Nodes by name. Raises ApiError."""
-    return {node["metadata"]["name"]: node for node in (await client.list(NODES)).items}
+    return {name_of(node): node for node in (await client.list(NODES)).items}
 
 
 def is_of_this_boot(node: Object, host: Host) -> bool:
@@ -63,7 +63,7 @@ def require_free_names(hosts: Sequence[Host], nodes: Mapping[str, Object], inven
         if node is None or not host.is_node or "agent" in host.facts.data:
             continue
         entry = inventory.get(host.name)
-        is_of_pool = bool(host.target.pool) and POOL_LABEL in (node["metadata"].get("labels") or {})
+        is_of_pool = bool(host.target.pool) and POOL_LABEL in labels_of(node)
         if not is_of_pool and (entry is None or (entry.address != host.target.address and is_ready(node))):
             raise Refused(f"{host.target.address}: the cluster has a node {host.name} on another host: give this one another `name`")
 
@@ -189,5 +189,5 @@ def node_patch(node: Object, previous: Entry | None, target: Target) -> Object:
     labels = {**dict.fromkeys(previous.labels if previous else ()), **target.labels}
     ours = {(taint["key"], taint["effect"]) for taint in map(parse_taint, (*target.taints, *(previous.taints if previous else ())))}
     others = [taint for taint in node["spec"].get("taints") or () if (taint["key"], taint["effect"]) not in ours]
-    metadata = {"resourceVersion": node["metadata"]["resourceVersion"], "labels": labels}
+    metadata = {"resourceVersion": resource_version_of(node), "labels": labels}
     return {"metadata": metadata, "spec": {"taints": [*others, *map(parse_taint, target.taints)] or None}}

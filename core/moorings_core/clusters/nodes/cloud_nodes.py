@@ -29,7 +29,7 @@ from moorings_core.ports.cloud import MachineRequest, Machines, MakesMachines
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError, NotFound
 from moorings_core.ports.losses import Waiver
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, uid_of
 from moorings_core.ports.simulation import REAL_NODES
 
 from . import node_removal
@@ -70,8 +70,8 @@ async def add(data: Path, wanted: Wanted, timeout: float) -> str:
     """Make a machine, or take the one of that name, and return the node's name once it is Ready. Raises MooringsError."""
     async with _connected(data) as cluster:
         nodes = (await cluster.client.list(NODES, labels=REAL_NODES)).items
-        name = check_node(wanted.name or next_name([node["metadata"]["name"] for node in nodes]))
-        if any(node["metadata"]["name"] == name and takes_pods(node) for node in nodes):
+        name = check_node(wanted.name or next_name([name_of(node) for node in nodes]))
+        if any(name_of(node) == name and takes_pods(node) for node in nodes):
             raise CloudNodeError(f"there is a node {name} already")
         credentials = await asyncio.to_thread(_credentials, cluster, name)
         server = urlsplit(cluster.url).hostname or ""
@@ -136,7 +136,7 @@ async def _connected(data: Path) -> AsyncIterator[_Cluster]:
     try:
         text = (await client.get(CONFIG_MAPS, cluster_map.NAME, cluster_map.NAMESPACE))["data"][cluster_map.FILE]
         config = load_text(text, "configmap kube-system/moorings")
-        uid = str((await client.get(NAMESPACES, "kube-system"))["metadata"]["uid"])
+        uid = uid_of(await client.get(NAMESPACES, "kube-system"))
         chosen = config.cloud
         backend = await asyncio.to_thread(backends.registered, "cloud", chosen.backend)
         if not isinstance(backend, MakesMachines):

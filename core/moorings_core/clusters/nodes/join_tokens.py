@@ -11,7 +11,7 @@ from moorings_core.base.pki.join_token import NAMESPACE, PREFIX, JoinToken
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import SECRETS
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, name_of
 
 
 class NoSuchToken(MooringsError):
@@ -60,12 +60,12 @@ async def delete(client: HttpClient, identity: str, *, dry_run: bool) -> None:
 
 
 def _listed(secret: Object) -> ListedToken:
-    annotations = secret["metadata"].get("annotations") or {}
+    annotations = annotations_of(secret)
     user = annotations.get(join_token.USED_BY, "").partition(" ")[0]
-    identity = secret["metadata"]["name"].removeprefix(PREFIX)
+    identity = name_of(secret).removeprefix(PREFIX)
     return ListedToken(identity, join_token.expiration(secret), bool(user), user or annotations.get(join_token.NODE, ""))
 
 
 async def _metadata(client: HttpClient, identity: str) -> Object | None:
     secrets = (await client.list(SECRETS, NAMESPACE, labels=join_token.LABEL)).items
-    return next((secret["metadata"] for secret in secrets if secret["metadata"]["name"] == PREFIX + identity), None)
+    return next((secret["metadata"] for secret in secrets if name_of(secret) == PREFIX + identity), None)

@@ -16,7 +16,7 @@ from moorings_core.kubernetes.store import backup
 from moorings_core.kubernetes.store.encryption import MARK, EncryptedStore
 from moorings_core.kubernetes.store.verification import restored_in_memory
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.ports.objects import Key, Object, Resource, key_of, uid_of
+from moorings_core.ports.objects import Key, Object, Resource, annotations_of, key_of, uid_of
 from moorings_core.ports.store import DeleteRecord, Operation
 from moorings_core.swaps.choice import config_of
 
@@ -103,9 +103,8 @@ class Archive:
 
 def remove_annotations(obj: Object, names: Iterable[str]) -> None:
     """Remove those that the object has."""
-    annotations = obj["metadata"].get("annotations") or {}
-    for name in names:
-        annotations.pop(name, None)
+    for name in annotations_of(obj).keys() & names:
+        del obj["metadata"]["annotations"][name]
 
 
 def _prefix_of(place: str) -> str:

@@ -13,7 +13,7 @@ from moorings_core.clusters.lifecycle import inventory
 from moorings_core.clusters.lifecycle.hosts import Target
 from moorings_core.kubernetes.controllers.pods import is_active, node_of
 from moorings_core.ports.network import CLAIMS
-from moorings_core.ports.objects import Object, condition_of, key_of, name_of, uid_of
+from moorings_core.ports.objects import Object, condition_of, key_of, name_of, status_of, uid_of
 
 from .archive import Archive
 from .surviving import Mount
@@ -72,7 +72,7 @@ def remove_pods(archive: Archive, is_gone: Callable[[Object], bool]) -> None:
     for resource in (resources.PERSISTENT_VOLUME_CLAIMS, resources.RESOURCE_CLAIMS):
         archive.remove(resource, lambda claim: owner_of(claim).get("uid") in uids)
     for claim in archive.all(resources.RESOURCE_CLAIMS):
-        users = {user["uid"] for user in (claim.get("status") or {}).get("reservedFor") or ()}
+        users = {user["uid"] for user in status_of(claim).get("reservedFor") or ()}
         if users and users <= uids:
             claim["status"] = {}
     for pod in pods:

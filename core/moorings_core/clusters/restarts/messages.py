@@ -10,7 +10,7 @@ import json
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 
 CHECK = "moorings.dev/settings-check"
 RESTART = "moorings.dev/restart"
@@ -66,13 +66,13 @@ def encode(message: Check | Restart | Report) -> str:
 
 def check_of(config_map: Object) -> Check | None:
     """Return the request for a check; one that can't be read counts as absent."""
-    tree = _decode((config_map["metadata"].get("annotations") or {}).get(CHECK))
+    tree = _decode(annotations_of(config_map).get(CHECK))
     return Check(_text(tree, "id"), str(tree.get("settings", ""))) if tree.get("id") else None
 
 
 def restart_of(config_map: Object) -> Restart | None:
     """Return the request for a restart; one that can't be read counts as absent."""
-    tree = _decode((config_map["metadata"].get("annotations") or {}).get(RESTART))
+    tree = _decode(annotations_of(config_map).get(RESTART))
     if not tree.get("id"):
         return None
     return Restart(_text(tree, "id"), _text(tree, "process"), _texts(tree, "kept"), _text(tree, "title"), bool(tree.get("was_ready")))

@@ -12,10 +12,10 @@ from moorings_core.config import ConfigError, cloud_choice
 from moorings_core.health.cluster_findings import some, version_of
 from moorings_core.kubernetes.api.identity_lease import address_of, status_of
 from moorings_core.kubernetes.kubelet import sysctls
-from moorings_core.ports import network
+from moorings_core.ports import network, objects
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.findings import Finding
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, annotations_of, key_of, name_of
 from moorings_core.volumes.volume_moves import COMPLETED, FAILED
 
 from .version_order import is_earlier
@@ -32,14 +32,14 @@ def versions(servers: Sequence[Object], nodes: Sequence[Object]) -> Iterator[Fin
     for lease in servers:
         running["servers", status_of(lease)["version"]].append(address_of(lease))
     for node in filter(version_of, nodes):
-        running["nodes", version_of(node)].append(node["metadata"]["name"])
+        running["nodes", version_of(node)].append(name_of(node))
     for (area, version), names in running.items():
         direction = "upgrade" if is_earlier(version, VERSION) else "downgrade"
         change = "as this release" if version == VERSION else f"{direction} to {VERSION}"
         yield Finding(area, f"{version}, {change}: {some(names)}")
-    if silent := [node["metadata"]["name"] for node in nodes if not is_ready(node)]:
+    if silent := [name_of(node) for node in nodes if not is_ready(node)]:
         yield Finding.failed("nodes", f"not Ready: {some(silent)}", "moorings cluster status")
-    if failing := [node["metadata"]["name"] for node in nodes if node_problems(node)]:
+    if failing := [name_of(node) for node in nodes if node_problems(node)]:
         yield Finding("nodes", f"components are failing on {some(failing)}, as `moorings cluster status` shows")
 
 
@@ -67,7 +67,7 @@ def cluster_file(error: ConfigError, *, is_fatal: bool) -> Iterator[Finding]:
 
 def changes(config: ClusterConfig, nodes: Sequence[Object], pods: Sequence[Object]) -> Iterator[Finding]:
     """Yield what the nodes of release 0.1.0 would do differently. pods: those with sysctls."""
-    old = {node["metadata"]["name"] for node in nodes if version_of(node) == FIRST_VERSION}
+    old = {name_of(node) for node in nodes if version_of(node) == FIRST_VERSION}
     if old and config.kubelet.eviction_hard:
         thresholds = ", ".join(f"{signal} < {value}" for signal, value in config.kubelet.eviction_hard.items())
         yield Finding("changes", f"nodes begin to evict pods, so look at `df` on each first: {thresholds}")
@@ -81,12 +81,12 @@ def changes(config: ClusterConfig, nodes: Sequence[Object], pods: Sequence[Objec
 
 def under_way(config_map: Object, nodes: Sequence[Object], moves: Sequence[Object]) -> Iterator[Finding]:
     """Yield swaps and moves that should end first."""
-    marks = {node["metadata"]["name"]: node["metadata"].get("annotations") or {} for node in nodes}
+    marks = {name_of(node): annotations_of(node) for node in nodes}
     if swapping := [name for name, each in marks.items() if each.get(network.ACCEPTS) != each.get(network.SENDS)]:
         yield Finding.failed("swaps", f"the network is being swapped on {some(swapping)}", "wait until it is done")
-    if (config_map["metadata"].get("annotations") or {}).get(cloud_choice.LEAVING):
+    if annotations_of(config_map).get(cloud_choice.LEAVING):
         yield Finding.failed("swaps", "the cloud is being swapped", "wait until it is done")
-    if moving := [str(key_of(move)) for move in moves if (move.get("status") or {}).get("phase") not in (COMPLETED, FAILED)]:
+    if moving := [str(key_of(move)) for move in moves if objects.status_of(move).get("phase") not in (COMPLETED, FAILED)]:
         yield Finding.failed("swaps", f"volumes are moving: {some(moving)}", "moorings volume moves")
 
 
@@ -94,7 +94,7 @@ def steps(servers: Sequence[Object], nodes: Sequence[Object], *, is_lab: bool = 
     """Yield what is to be done."""
     hosts = {
         "server": [address_of(lease) for lease in servers if status_of(lease)["version"] != VERSION],
-        "agent": [node["metadata"]["name"] for node in filter(version_of, nodes) if version_of(node) != VERSION],
+        "agent": [name_of(node) for node in filter(version_of, nodes) if version_of(node) != VERSION],
     }
     if not any(hosts.values()):
         yield Finding("steps", f"none: all run {VERSION}")

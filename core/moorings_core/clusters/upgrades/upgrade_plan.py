@@ -39,7 +39,7 @@ from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError, NotFound
 from moorings_core.ports.findings import Finding
 from moorings_core.ports.network import EGRESS_ADDRESSES
-from moorings_core.ports.objects import Object, Resource, condition_status, key_of
+from moorings_core.ports.objects import Object, Resource, annotations_of, condition_status, key_of
 from moorings_core.ports.simulation import REAL_NODES
 
 from . import upgrade_findings
@@ -162,7 +162,7 @@ def _store_in_use(config: ClusterConfig, data: Path) -> str:
 
 
 def _has_annotation(obj: Object, name: str) -> bool:
-    return name in (obj["metadata"].get("annotations") or {})
+    return name in annotations_of(obj)
 
 
 def _names(objects: Iterable[Object]) -> list[str]:

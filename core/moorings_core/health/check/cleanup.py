@@ -10,7 +10,7 @@ from moorings_core.client.resources import INGRESSES, NETWORK_POLICIES, PERSISTE
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict, Forbidden, NotFound
 from moorings_core.ports.findings import Failed, Failure
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, annotations_of, name_of, namespace_of, uid_of
 
 from .waiting import attempts, together
 from .workspace import Workspace
@@ -64,7 +64,7 @@ async def _remove_volumes(workspace: Workspace, timeout: float) -> None:
         claims = await _owned(workspace, PERSISTENT_VOLUME_CLAIMS)
         if not any(map(_is_being_provisioned, claims)):
             break
-    notes = {CLAIM + claim["metadata"]["uid"]: claim["metadata"]["creationTimestamp"] for claim in claims}
+    notes = {CLAIM + uid_of(claim): claim["metadata"]["creationTimestamp"] for claim in claims}
     if notes:
         await workspace.annotate(notes)
     await together(remove(client, PERSISTENT_VOLUME_CLAIMS, claim, timeout) for claim in claims)
@@ -85,7 +85,7 @@ def _names_claim_of(volume: Object, workspace: Workspace) -> bool:
 
 
 def _is_being_provisioned(claim: Object) -> bool:
-    annotations = claim["metadata"].get("annotations") or {}
+    annotations = annotations_of(claim)
     return not claim["spec"].get("volumeName") and (PROVISIONER in annotations or SELECTED_NODE in annotations)
 
 
@@ -97,14 +97,14 @@ async def _reclaim(client: Client, volume: Object, timeout: float) -> None:
             {"op": "replace", "path": "/spec/persistentVolumeReclaimPolicy", "value": "Delete"},
         ]
         with suppress(NotFound):
-            await client.patch(PERSISTENT_VOLUMES, volume["metadata"]["name"], "", patch, type="json")
+            await client.patch(PERSISTENT_VOLUMES, name_of(volume), "", patch, type="json")
     await _until_gone(client, PERSISTENT_VOLUMES, volume, timeout)
 
 
 async def _until_gone(client: Client, resource: Resource, item: Object, timeout: float) -> None:
-    name = item["metadata"]["name"]
+    name = name_of(item)
     with suppress(NotFound):
         async for _ in attempts(timeout):
-            await client.get(resource, name, item["metadata"].get("namespace", ""))
+            await client.get(resource, name, namespace_of(item))
         cause = "its node, driver or controller is not working; a later check removes what is left"
         raise Failed.at(Failure(f"deleting {resource.kind} {name}", f"still there after {timeout:g} s", cause))

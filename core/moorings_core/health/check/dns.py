@@ -6,6 +6,7 @@ import shlex
 from itertools import pairwise
 
 from moorings_core.ports.findings import Failed, Failure
+from moorings_core.ports.objects import name_of
 
 from .context import Context
 from .probes import REQUEST_SECONDS, Hop, Probe
@@ -14,7 +15,7 @@ from .probes import REQUEST_SECONDS, Hop, Probe
 async def check_dns(context: Context) -> str:
     """Each probe resolves a new Service to its cluster IP."""
     service = await context.service("dns")
-    hops = [_lookup(probe, service["metadata"]["name"], service["spec"]["clusterIP"]) for probe in context.probes]
+    hops = [_lookup(probe, name_of(service), service["spec"]["clusterIP"]) for probe in context.probes]
     if broken := await context.prober.broken(hops):
         raise Failed.at(*(hop.failure(answer, _cause(hop.source, answer)) for hop, answer in broken.items()))
     return f"a new Service's name from {len(hops)} pods"

@@ -10,7 +10,7 @@ from moorings_core.client.resources import INGRESS_CLASSES, INGRESSES, SERVICES
 from moorings_core.client.transport import Connection, ConnectionBroken, Endpoint
 from moorings_core.client.warning_events import last_warning
 from moorings_core.ports.findings import Failed, Failure, Skipped
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, name_of
 from moorings_core.ports.provisioning import ACCOUNT_RESTRICTED
 
 from .context import SERVICE_PORT, Context
@@ -40,7 +40,7 @@ async def check_ingress(context: Context) -> str:
     name = max(classes, key=lambda metadata: (metadata.get("annotations") or {}).get(DEFAULT_CLASS) == "true")["name"]
     service = await context.service("ingress", type="NodePort")  # the controllers of clouds send to node ports
     host = f"{context.workspace.name}.test"
-    backend = {"service": {"name": service["metadata"]["name"], "port": {"number": SERVICE_PORT}}}
+    backend = {"service": {"name": name_of(service), "port": {"number": SERVICE_PORT}}}
     rule = {"host": host, "http": {"paths": [{"path": "/", "pathType": "Prefix", "backend": backend}]}}
     ingress = await context.workspace.create(INGRESSES, "ingress", {"ingressClassName": name, "rules": [rule]})
     address = await _address(context, INGRESSES, ingress, f"the controller of class {name} is not running, or has no address itself")

@@ -13,7 +13,7 @@ from moorings_core.client.resources import PODS
 from moorings_core.client.warning_events import last_warning
 from moorings_core.ports.errors import ApiError, Forbidden
 from moorings_core.ports.findings import Failed, Failure
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from .pod_exec import output_of
 from .results import Settings
@@ -86,7 +86,7 @@ class Prober:
         pod = await self.until_phase(await self.create_pod(role, spec), "Running")
         if pod["status"]["phase"] != "Running":
             raise Failed.at(await self.start_failure(pod, "the node's runtime or CNI plugin fails, or --image is not a busybox"))
-        name = pod["metadata"]["name"]
+        name = name_of(pod)
         mtu, resolv_conf = await self._run(name, node, ["cat /sys/class/net/eth0/mtu", "grep -v '^#' /etc/resolv.conf"])
         addresses = tuple(addresses_of(pod))
         return Probe(

@@ -10,7 +10,7 @@ from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import STORAGE_CLASSES
 from moorings_core.ports.errors import ApiError, Forbidden
 from moorings_core.ports.findings import Failed, Failure, Finding, Skipped, Verdict, finding_of
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from . import dns, exposure, pod_network, policy, services, survey, volumes
 from .cleanup import clean_up
@@ -124,7 +124,7 @@ async def _start_probes(context: Context, nodes: Sequence[survey.Node], chosen: 
 async def _storage_classes(client: HttpClient, settings: Settings) -> list[Object]:
     if "volume" not in settings.checks:
         return []
-    classes = {item["metadata"]["name"]: item for item in (await client.list(STORAGE_CLASSES)).items}
+    classes = {name_of(item): item for item in (await client.list(STORAGE_CLASSES)).items}
     if unknown := set(settings.storage_classes) - classes.keys():
         raise CannotCheck(f"--storage-class: the cluster has no {', '.join(sorted(unknown))}: see `kubectl get storageclasses`")
     return [classes[name] for name in sorted(set(settings.storage_classes) or classes)]
@@ -142,7 +142,7 @@ async def _check_storage(context: Context, classes: Sequence[Object], chosen: Se
             raise Skipped("no node accepts pods: name one with --node")
         if number >= MAX_CLASSES:
             raise Skipped(f"one run checks at most {MAX_CLASSES} classes: name this one with --storage-class")
-        has_free_volumes = storage_class["metadata"]["name"] in await with_free_volumes
+        has_free_volumes = name_of(storage_class) in await with_free_volumes
         return await volumes.check_volume(context, storage_class, f"volume-{number}", has_free_volumes=has_free_volumes)
 
-    return await together(_result(f"volume/{item['metadata']['name']}", check(number, item)) for number, item in enumerate(classes))
+    return await together(_result(f"volume/{name_of(item)}", check(number, item)) for number, item in enumerate(classes))

@@ -7,7 +7,7 @@ from dataclasses import replace
 from moorings_core.base.component_helpers.probe_pods import url_of
 from moorings_core.client.resources import ENDPOINT_SLICES, SERVICES
 from moorings_core.ports.findings import Failed, Failure
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from .context import SERVICE_PORT, Context
 from .probes import http_hop
@@ -58,7 +58,7 @@ async def _require_refusals(context: Context) -> None:
 
 
 async def _until_endpoint(context: Context, service: Object) -> None:
-    selector = f"kubernetes.io/service-name={service['metadata']['name']}"
+    selector = f"kubernetes.io/service-name={name_of(service)}"
     async for _ in attempts(context.settings.timeout):
         slices = await context.client.list(ENDPOINT_SLICES, context.workspace.namespace, labels=selector)
         if any(endpoint["conditions"].get("ready") for item in slices.items for endpoint in item.get("endpoints") or ()):

@@ -19,7 +19,7 @@ from moorings_core.config.yaml_reader import parse_document
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Forbidden, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of, name_of, spec_of
 from moorings_core.ports.simulation import REAL_NODES
 
 from .results import CannotCheck, Settings
@@ -84,9 +84,9 @@ async def read_promises(client: Client) -> Promises:
 
 
 def _node(node: Object) -> Node:
-    spec = node.get("spec") or {}
+    spec = spec_of(node)
     is_tainted = any(taint["effect"] != "PreferNoSchedule" for taint in spec.get("taints") or ())
     messages = {condition["type"]: condition.get("message") for condition in node["status"].get("conditions") or ()}
     problem = "" if is_ready(node) else messages.get("Ready") or "it has reported no status"
-    zone = (node["metadata"].get("labels") or {}).get(ZONE, "")
-    return Node(node["metadata"]["name"], zone, problem, not (is_tainted or spec.get("unschedulable")))
+    zone = labels_of(node).get(ZONE, "")
+    return Node(name_of(node), zone, problem, not (is_tainted or spec.get("unschedulable")))

@@ -9,7 +9,7 @@ from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_
 from moorings_core.client.warning_events import last_warning
 from moorings_core.ports.client import Client
 from moorings_core.ports.findings import Failed, Failure, Skipped
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 from moorings_core.ports.simulation import SIMULATED
 
 from .cleanup import remove
@@ -34,7 +34,7 @@ async def check_volume(context: Context, storage_class: Object, role: str, *, ha
         raise Skipped("the class provisions no volumes")
     if has_free_volumes:
         raise Skipped("the class has an unclaimed PersistentVolume, which a claim of this check would use up")
-    name = storage_class["metadata"]["name"]
+    name = name_of(storage_class)
     spec = {"storageClassName": name, "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": SIZE}}}
     claim = await context.workspace.create(PERSISTENT_VOLUME_CLAIMS, role, spec)
     writer = await _run_pod(context, claim, driver, f"{role}-write", WRITE)
@@ -48,7 +48,7 @@ async def check_volume(context: Context, storage_class: Object, role: str, *, ha
 async def _run_pod(context: Context, claim: Object, driver: str, role: str, script: str) -> Object:
     """Return a pod whose script has ended. The scheduler places it: only that knows where the class has room."""
     spec = probe_spec(context.settings.image, script, context.workspace.name)
-    spec["volumes"].append({"name": "data", "persistentVolumeClaim": {"claimName": claim["metadata"]["name"]}})
+    spec["volumes"].append({"name": "data", "persistentVolumeClaim": {"claimName": name_of(claim)}})
     spec["containers"][0]["volumeMounts"].append({"name": "data", "mountPath": "/data"})
     pod = await context.prober.create_pod(role, spec | _placement(context.settings.nodes))
     pod = await context.prober.until_phase(pod, "Succeeded")

@@ -15,7 +15,7 @@ from datetime import datetime
 from moorings_core.client.resources import LEASES, NAMESPACES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Forbidden
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, name_of, owner_references_of, uid_of
 
 from .waiting import attempts
 
@@ -71,7 +71,7 @@ class Workspace:
     async def create(self, resource: Resource, role: str, spec: Object) -> Object:
         """Create an object of this run. Raises ApiError."""
         kind = self.anchor_resource
-        owner = {"apiVersion": kind.api_version, "kind": kind.kind, "name": self.name, "uid": self.anchor["metadata"]["uid"]}
+        owner = {"apiVersion": kind.api_version, "kind": kind.kind, "name": self.name, "uid": uid_of(self.anchor)}
         metadata = {"name": f"{self.name}-{role}", "namespace": self.namespace, "labels": self.labels(role), "ownerReferences": [owner]}
         async for _ in attempts(ACCOUNT_SECONDS):
             try:
@@ -83,13 +83,13 @@ class Workspace:
 
     async def read(self, resource: Resource, known: Object) -> Object:
         """Return an object as it is now."""
-        return await self.client.get(resource, known["metadata"]["name"], self.namespace)
+        return await self.client.get(resource, name_of(known), self.namespace)
 
     async def owned(self, resource: Resource) -> list[Object]:
         """Return this run's objects of a kind."""
         labelled = await self.client.list(resource, self.namespace, labels=self.selector)
-        uid = self.anchor["metadata"]["uid"]
-        return [item for item in labelled.items if any(owner["uid"] == uid for owner in item["metadata"].get("ownerReferences") or ())]
+        uid = uid_of(self.anchor)
+        return [item for item in labelled.items if any(owner["uid"] == uid for owner in owner_references_of(item))]
 
     async def finish_creations(self) -> None:
         """Wait for requests that an interruption has left under way."""

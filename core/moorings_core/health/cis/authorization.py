@@ -9,7 +9,7 @@ from moorings_core.base.pki import join_token
 from moorings_core.client.resources import EVENTS, ROLE_BINDINGS, SECRETS, SERVICE_ACCOUNTS, SUBJECT_ACCESS_REVIEWS, TOKEN_REVIEWS
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.findings import Failed, Skipped
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, key_of, name_of, namespace_of
 
 from .check import Target, require_none
 
@@ -46,7 +46,7 @@ async def privilege_escalation(target: Target) -> str:
     user = "system:serviceaccount:default:default"
     namespaces = {
         "kube-system",
-        *[each["metadata"]["namespace"] async for each in target.objects(ROLE_BINDINGS) if _binds(each, user, groups)],
+        *[namespace_of(each) async for each in target.objects(ROLE_BINDINGS) if _binds(each, user, groups)],
     }
     allowed = {right for namespace in namespaces for right in await _allowed(target, user, groups, ESCALATIONS, namespace)}
     require_none(allowed, "pods in the namespace default may", "see `kubectl get clusterrolebindings,rolebindings -A -o wide`")
@@ -72,7 +72,7 @@ async def joining(target: Target) -> str:
     """Bootstrap tokens expire within a day, and no certificate is about to."""
     latest = datetime.now(UTC) + MAX_TOKEN_AGE
     tokens = [each async for each in target.objects(SECRETS, join_token.NAMESPACE, f"type={join_token.TYPE}")]
-    lasting = [each["metadata"]["name"] for each in tokens if (end := join_token.expiration(each)) is None or end > latest]
+    lasting = [name_of(each) for each in tokens if (end := join_token.expiration(each)) is None or end > latest]
     require_none(lasting, "bootstrap tokens that last longer than a day", "delete these Secrets of kube-system")
     expiring = {event["involvedObject"]["name"] async for event in target.objects(EVENTS, fields="reason=CertificateExpiring")}
     require_none(expiring, "certificates are not renewed", "see `moorings cluster status`")
@@ -83,7 +83,7 @@ def _binds(binding: Object, user: str, groups: Sequence[str]) -> bool:
     """Whether a RoleBinding names a user, or one of its groups."""
     names = set()
     for subject in binding.get("subjects") or ():
-        namespace = subject.get("namespace") or binding["metadata"]["namespace"]
+        namespace = subject.get("namespace") or namespace_of(binding)
         names.add(f"system:serviceaccount:{namespace}:{subject['name']}" if subject["kind"] == "ServiceAccount" else subject["name"])
     return not names.isdisjoint((user, *groups, "system:authenticated"))
 

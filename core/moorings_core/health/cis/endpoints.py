@@ -15,7 +15,7 @@ from moorings_core.client.kubeconfig import Credentials
 from moorings_core.client.resources import NODES
 from moorings_core.ports.errors import ServerTimeout, ServiceUnavailable
 from moorings_core.ports.findings import Failed, Skipped
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, status_of
 
 from .check import Target, require_none
 
@@ -53,7 +53,7 @@ async def agent_authentication(target: Target) -> str:
     slots = asyncio.Semaphore(AGENTS_AT_ONCE)
     nodes = [node async for node in target.objects(NODES)]
     answers = await asyncio.gather(*(_ask_agent(node, target, slots) for node in nodes))
-    codes = {node["metadata"]["name"]: code for node, code in zip(nodes, answers, strict=True)}
+    codes = {name_of(node): code for node, code in zip(nodes, answers, strict=True)}
     require_none([name for name, code in codes.items() if code and code not in REFUSED], "/pods is served by", "see who listens there")
     if not any(answers):
         raise Skipped(f"none of {len(nodes)} agents is reachable from this machine")
@@ -88,12 +88,12 @@ async def _collections(client: HttpClient) -> list[str]:
 
 async def _ask_agent(node: Object, target: Target, slots: asyncio.Semaphore) -> int:
     """Return the status of the answer, 0 without one. Only a server with the node's certificate is asked."""
-    status = node.get("status") or {}
+    status = status_of(node)
     address = next((each["address"] for each in status.get("addresses") or () if each["type"] == "InternalIP"), "")
     port = ((status.get("daemonEndpoints") or {}).get("kubeletEndpoint") or {}).get("Port")
     if not address or not port:
         return 0
-    agent = Credentials(f"https://{url_host(address)}:{port}", target.client.credentials.ca, server_name=node["metadata"]["name"])
+    agent = Credentials(f"https://{url_host(address)}:{port}", target.client.credentials.ca, server_name=name_of(node))
     async with slots, _client(agent) as nobody:
         try:
             return (await nobody.raw("GET", "/pods")).status

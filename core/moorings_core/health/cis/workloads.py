@@ -5,7 +5,7 @@ from __future__ import annotations
 import orjson
 
 from moorings_core.client.resources import NODES, PODS
-from moorings_core.ports.objects import Object, Resource, key_of
+from moorings_core.ports.objects import Object, Resource, key_of, name_of, status_of
 
 from .check import Target, require_none
 from .settings import DRY_RUN
@@ -23,7 +23,7 @@ ESCAPES: dict[str, tuple[Object, Object]] = {
 
 async def user_namespaces(target: Target) -> str:
     """No pod with hostUsers: false has started on a node whose runtime lacks user namespaces (KEP-127)."""
-    able = {node["metadata"]["name"] async for node in target.objects(NODES) if _has_user_namespaces(node)}
+    able = {name_of(node) async for node in target.objects(NODES) if _has_user_namespaces(node)}
     asking = [pod async for pod in target.objects(PODS) if pod["spec"].get("hostUsers") is False]
     ignored = [str(key_of(pod)) for pod in asking if _has_started(pod) and pod["spec"].get("nodeName") not in able]
     require_none(ignored, "hostUsers: false is ignored for", "delete them, and upgrade their nodes")
@@ -38,11 +38,11 @@ async def paths_and_mounts(target: Target) -> str:
 
 
 def _has_user_namespaces(node: Object) -> bool:
-    return any((each.get("features") or {}).get("userNamespaces") for each in (node.get("status") or {}).get("runtimeHandlers") or ())
+    return any((each.get("features") or {}).get("userNamespaces") for each in status_of(node).get("runtimeHandlers") or ())
 
 
 def _has_started(pod: Object) -> bool:
-    status = pod.get("status") or {}
+    status = status_of(pod)
     return any(each.get("containerID") for field in ("initContainerStatuses", "containerStatuses") for each in status.get(field) or ())
 
 

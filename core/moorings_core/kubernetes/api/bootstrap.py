@@ -17,7 +17,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig, StorageConfig
 from moorings_core.ports.errors import AlreadyExists, NotFound
 from moorings_core.ports.network import CLAIMS
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, name_of, namespace_of
 from moorings_core.ports.storage import IN_SERVER
 
 from .apiextensions import group_snapshot_crds, snapshot_crds
@@ -98,7 +98,7 @@ async def create_missing(client: Client, wanted: list[tuple[Resource, Object]]) 
     """Create the objects that do not exist; existing ones stay as they are, changed or not."""
     for resource, obj in wanted:
         try:  # a create would run admission and validation before it finds the object
-            await client.get(resource, obj["metadata"]["name"], obj["metadata"].get("namespace", ""))
+            await client.get(resource, name_of(obj), namespace_of(obj))
         except NotFound:
             with suppress(AlreadyExists):
                 await client.create(resource, obj)

@@ -17,7 +17,7 @@ from moorings_core.config.passwords import extract_passwords
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Conflict, NotFound
 from moorings_core.ports.node import READS_PASSWORDS
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, resource_version_of
 from moorings_core.ports.simulation import REAL_NODES
 
 log = get_logger(__name__)
@@ -57,9 +57,9 @@ async def move_passwords(client: Client) -> int:
         return 0
     await write_passwords(client, passwords)
     nodes = (await client.list(NODES, labels=REAL_NODES)).items
-    waits = [node for node in nodes if (node["metadata"].get("annotations") or {}).get(READS_PASSWORDS) != "true"]
+    waits = [node for node in nodes if annotations_of(node).get(READS_PASSWORDS) != "true"]
     if not waits:
-        patch = {"metadata": {"resourceVersion": stored["metadata"]["resourceVersion"]}, "data": {FILE: text}}
+        patch = {"metadata": {"resourceVersion": resource_version_of(stored)}, "data": {FILE: text}}
         await client.patch(CONFIG_MAPS, NAME, NAMESPACE, patch)
         log.info("passwords of the cluster file moved to the Secret", names=",".join(passwords))
     return len(waits)

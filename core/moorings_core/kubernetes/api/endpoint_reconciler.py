@@ -14,7 +14,7 @@ from moorings_core.base.log import get_logger
 from moorings_core.client.resources import API_SERVER_LEASES, ENDPOINT_SLICES, ENDPOINTS, LEASES, SERVICES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Conflict
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from .identity_lease import NAMESPACE, IdentityLease, address_of, status_of
 
@@ -38,7 +38,7 @@ class Liveness:
         """Return the addresses of live servers. One of which no renewal was seen yet stays in the endpoints, or out of them."""
         before, self._seen, live = self._seen, {}, set()
         for lease in filter(address_of, leases):
-            name, renewed = lease["metadata"]["name"], lease.get("spec", {}).get("renewTime", "")
+            name, renewed = name_of(lease), lease.get("spec", {}).get("renewTime", "")
             last, silence = before.get(name, (renewed, math.inf))
             is_new = renewed != last or (silence == math.inf and address_of(lease) in endpoints)
             self._seen[name] = renewed, 0 if is_new else silence + period

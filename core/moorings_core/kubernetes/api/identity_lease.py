@@ -21,7 +21,7 @@ from moorings_core.base.log import get_logger
 from moorings_core.client.resources import API_SERVER_LEASES, LEASES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, NotFound, reason_of
-from moorings_core.ports.objects import Object, annotation_of
+from moorings_core.ports.objects import Object, annotation_of, resource_version_of
 
 log = get_logger(__name__)
 NAMESPACE = "kube-system"
@@ -80,7 +80,7 @@ class IdentityLease:
         with suppress(ApiError):
             lease = await self._client.get(LEASES, name, NAMESPACE)
             if address_of(lease) == self.address:
-                await self._client.delete(LEASES, name, NAMESPACE, version=lease["metadata"]["resourceVersion"])
+                await self._client.delete(LEASES, name, NAMESPACE, version=resource_version_of(lease))
 
     async def wait(self, seconds: float) -> None:
         """Wait until the next renewal is due."""

@@ -10,7 +10,7 @@ from moorings_core.base.scheme.kinds import Kind
 from moorings_core.kubernetes.api.requests.context import Context
 from moorings_core.kubernetes.api.writing.writes import Writer
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, labels_of, uid_of
 
 from .access.service_account_tokens import LAST_USED
 
@@ -29,9 +29,9 @@ class TokenLastUsed:
         """Record that a request has used the token of this Secret."""
         key, today = key_of(secret), datetime.now(UTC)
         days = (today.strftime(DAY), (today + timedelta(days=1)).strftime(DAY))
-        if key in self._running or (secret["metadata"].get("labels") or {}).get(LAST_USED) in days:
+        if key in self._running or labels_of(secret).get(LAST_USED) in days:
             return
-        task = self._running[key] = asyncio.get_running_loop().create_task(self._write(key, secret["metadata"]["uid"], days[0]))
+        task = self._running[key] = asyncio.get_running_loop().create_task(self._write(key, uid_of(secret), days[0]))
         task.add_done_callback(lambda _: self._running.pop(key, None))
 
     async def close(self) -> None:

@@ -24,7 +24,7 @@ from moorings_core.ports.client import Write
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, ServiceUnavailable
 from moorings_core.ports.feature_gates import GENERIC_WORKLOAD
-from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.ports.objects import Key, Object, Resource, name_of
 from moorings_core.ports.store import Store, StoreError, write_problem
 
 from .access import bootstrap_policy
@@ -212,7 +212,7 @@ class ApiServer:
         self._accounts.use_keys(token_keys)
         self._aggregator.use_identity(proxy_identity)
         wanted = proxy_identity.config_map()
-        await self.client("system:apiserver").patch(CONFIG_MAP, wanted["metadata"]["name"], "kube-system", {"data": wanted["data"]})
+        await self.client("system:apiserver").patch(CONFIG_MAP, name_of(wanted), "kube-system", {"data": wanted["data"]})
 
     def register_metrics(self, collector: Collector) -> None:
         """Add to /metrics."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from moorings_core.client.resources import NODES
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, annotations_of, key_of, labels_of
 from moorings_core.ports.simulation import WITH_ENDPOINTS, is_simulated
 
 from . import endpoints_model as model
@@ -26,7 +26,7 @@ class BackingPods:
 
     def __init__(self, service: Object) -> None:
         self._service, self._pods, self._nodes = service, Follower(), Cursor()
-        self._with_simulated = (service["metadata"].get("annotations") or {}).get(WITH_ENDPOINTS) == "true"
+        self._with_simulated = annotations_of(service).get(WITH_ENDPOINTS) == "true"
         self._on_node: dict[str, set[Key]] = {}
         self._stale: set[Key] = set()
 
@@ -60,4 +60,4 @@ class BackingPods:
 
 def zone_of(node: Object | None) -> str:
     """Return a node's zone, "" for none."""
-    return "" if node is None else str((node["metadata"].get("labels") or {}).get(ZONE) or "")
+    return "" if node is None else str(labels_of(node).get(ZONE) or "")

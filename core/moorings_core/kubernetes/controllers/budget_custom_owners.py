@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from moorings_core.base.scheme.custom_resources.printer_columns import path
 from moorings_core.base.scheme.kinds import Scheme
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, namespace_of, uid_of
 
 from .controller_ref import controller_of
 from .framework import LiveRead, View
@@ -23,7 +23,7 @@ class UnknownScale(Exception):
 
 def no_controller(pod: Object) -> UnknownScale:
     """Return upstream's error for a pod whose owner is gone."""
-    return UnknownScale(f'found no controllers for pod "{pod["metadata"]["name"]}"')
+    return UnknownScale(f'found no controllers for pod "{name_of(pod)}"')
 
 
 def cached_target(scheme: Scheme, view: View, api_version: str, kind: str) -> ScaleTarget | None:
@@ -52,7 +52,7 @@ def scale_read(scheme: Scheme, view: View, namespace: str, reference: Object) ->
 
 def replicas_in(answer: object, uid: str) -> int | None:
     """Return the replicas in the answer to `scale_read`; None for an error, or another object of that name."""
-    return int(answer["spec"].get("replicas", 0)) if isinstance(answer, dict) and answer["metadata"]["uid"] == uid else None
+    return int(answer["spec"].get("replicas", 0)) if isinstance(answer, dict) and uid_of(answer) == uid else None
 
 
 def lacks_replicas(answer: object) -> bool:
@@ -65,7 +65,7 @@ def live_replicas(scheme: Scheme, pods: Iterable[Object], view: View) -> int | l
     replicas, reads = 0, []
     for pod in pods:
         reference = controller_of(pod) or {}
-        read = scale_read(scheme, view, pod["metadata"]["namespace"], reference)
+        read = scale_read(scheme, view, namespace_of(pod), reference)
         if read not in view.answers:
             reads.append(read)
         elif (found := replicas_in(view.answers[read], reference["uid"])) is not None:

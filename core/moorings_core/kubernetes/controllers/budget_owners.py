@@ -7,7 +7,7 @@ from collections.abc import Iterable
 
 from moorings_core.base.scheme.kinds import Scheme
 from moorings_core.client.resources import DEPLOYMENTS, REPLICA_SETS, REPLICATION_CONTROLLERS, STATEFUL_SETS
-from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.ports.objects import Key, Object, Resource, uid_of
 
 from .budget_custom_owners import cached_replicas, cached_target, lacks_replicas, replicas_in, scale_read
 from .budget_pods import BudgetPods
@@ -131,7 +131,7 @@ class OwnerScales:
             if resource not in logs:
                 logs[resource] = self._log(resource, view)
             found = logs[resource].objects.get(Key(self._namespace, wanted["name"]))
-            return found if found is not None and found["metadata"]["uid"] == wanted["uid"] else None
+            return found if found is not None and uid_of(found) == wanted["uid"] else None
 
         scale: Scale | None = None
         if resource := OWNERS.get((reference["apiVersion"].rpartition("/")[0], reference["kind"])):
@@ -139,7 +139,7 @@ class OwnerScales:
             above = controller_of(owner) if owner is not None and resource == REPLICA_SETS else None
             if above is not None and above["kind"] == "Deployment":
                 owner = read(DEPLOYMENTS, above)
-            scale = None if owner is None else (owner["metadata"]["uid"], owner["spec"].get("replicas", 1))
+            scale = None if owner is None else (uid_of(owner), owner["spec"].get("replicas", 1))
         elif (target := self._other_kind(reference, view)) and (owner := read(target.resource, reference)):
             if (replicas := cached_replicas(target, owner)) is None:
                 self._unread[uid] = scale_read(self._scheme, view, self._namespace, reference)

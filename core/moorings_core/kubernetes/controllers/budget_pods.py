@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from moorings_core.ports.objects import Key, Object, is_deleting
+from moorings_core.ports.objects import Key, Object, is_deleting, name_of
 
 from . import pods
 from .controller_ref import controller_of
@@ -22,7 +22,7 @@ class BudgetPods:
 
     def add(self, obj: Object) -> None:
         """Count a pod."""
-        name, reference = obj["metadata"]["name"], controller_of(obj) or {}
+        name, reference = name_of(obj), controller_of(obj) or {}
         uid = reference.get("uid", "")
         if uid and uid not in self.by_owner:
             self.owners.changed(Key("", uid), None, reference)
@@ -31,7 +31,7 @@ class BudgetPods:
 
     def remove(self, obj: Object) -> None:
         """Take back `add`."""
-        name, uid = obj["metadata"]["name"], (controller_of(obj) or {}).get("uid", "")
+        name, uid = name_of(obj), (controller_of(obj) or {}).get("uid", "")
         del self.by_name[name], self.by_owner[uid][name]
         if not self.by_owner[uid]:
             del self.by_owner[uid]

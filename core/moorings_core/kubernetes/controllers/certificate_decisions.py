@@ -8,7 +8,7 @@ from datetime import datetime
 from moorings_core.client.resources import CERTIFICATE_SIGNING_REQUESTS
 from moorings_core.ports.client import Update
 from moorings_core.ports.errors import Conflict, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 from . import conditions, timestamps
 from .framework import Intent
@@ -16,7 +16,7 @@ from .framework import Intent
 
 def is_over(request: Object) -> bool:
     """Whether a request is signed, denied or has failed."""
-    return bool((request.get("status") or {}).get("certificate")) or any(conditions.is_true(request, c) for c in ("Denied", "Failed"))
+    return bool(status_of(request).get("certificate")) or any(conditions.is_true(request, c) for c in ("Denied", "Failed"))
 
 
 def refuse(request: Object, reason: str, message: str, now: datetime) -> Intent:
@@ -33,10 +33,10 @@ def grant(request: Object, certificate: bytes, why: str, now: datetime) -> Inten
 
 def _decide(request: Object, kind: str, reason: str, message: str, now: datetime) -> Intent:
     condition = {"type": kind, "status": "True", "reason": reason, "message": message, "lastUpdateTime": timestamps.stamp(now)}
-    before = (request.get("status") or {}).get("conditions") or ()
+    before = status_of(request).get("conditions") or ()
     return _write(request, "status" if kind == "Failed" else "approval", {"conditions": [*before, condition]})
 
 
 def _write(request: Object, subresource: str, fields: Object) -> Intent:
-    changed = request | {"status": (request.get("status") or {}) | fields}
+    changed = request | {"status": status_of(request) | fields}
     return Intent(Update(CERTIFICATE_SIGNING_REQUESTS, changed, subresource=subresource), ignored_errors=(Conflict, NotFound))

@@ -17,7 +17,7 @@ from moorings_core.base.pki.csr_signing import BadSigningRequest, SignRequest
 from moorings_core.client.resources import CERTIFICATE_SIGNING_REQUESTS
 from moorings_core.ports.client import Delete, Update
 from moorings_core.ports.errors import Conflict, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 from . import conditions, timestamps
 from .controller_ref import own_key
@@ -51,7 +51,7 @@ class CertificateSigner:
         request = view.get(CERTIFICATE_SIGNING_REQUESTS, key[1])
         if request is None or request["spec"].get("signerName") not in (CLIENT, KUBELET_CLIENT, KUBELET_SERVING):
             return Result()
-        status = request.get("status") or {}
+        status = status_of(request)
         if status.get("certificate") or not conditions.is_true(request, "Approved") or conditions.is_true(request, "Failed"):
             return Result()
         try:
@@ -133,7 +133,7 @@ def _named(asked: x509.CertificateSigningRequest, kind: x509.ObjectIdentifier) -
 
 def _kept_until(request: Object) -> datetime | None:
     """Return when a request is to be deleted; None where nothing says since when it is as it is."""
-    status = request.get("status") or {}
+    status = status_of(request)
     found = status.get("conditions") or ()
     if not found:
         created = timestamps.parse(request["metadata"].get("creationTimestamp"))

@@ -9,7 +9,7 @@ from moorings_core.base.scheme.selectors import from_label_selector
 from moorings_core.client.resources import CLUSTER_ROLES
 from moorings_core.ports.client import Update
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of, name_of
 
 from .framework import Intent, Result, View, Watch, WorkKey
 
@@ -31,8 +31,8 @@ class AggregationController:
         rules: list[Object] = []
         for selector in role["aggregationRule"].get("clusterRoleSelectors") or ():
             chosen = from_label_selector(selector)
-            for other in sorted(view.all(CLUSTER_ROLES), key=lambda o: str(o["metadata"]["name"])):
-                if other["metadata"]["name"] != key[1] and chosen.matches(other["metadata"].get("labels") or {}):
+            for other in sorted(view.all(CLUSTER_ROLES), key=lambda o: name_of(o)):
+                if name_of(other) != key[1] and chosen.matches(labels_of(other)):
                     rules += [rule for rule in other.get("rules") or () if rule not in rules]
         if rules == (role.get("rules") or []):
             return Result()
@@ -42,4 +42,4 @@ class AggregationController:
 def _aggregated(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     for role in view.all(CLUSTER_ROLES):
         if role.get("aggregationRule"):
-            yield ("", role["metadata"]["name"])
+            yield ("", name_of(role))

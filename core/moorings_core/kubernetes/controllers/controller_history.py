@@ -13,7 +13,7 @@ import orjson
 from moorings_core.client.resources import CONTROLLER_REVISIONS
 from moorings_core.ports.client import Create, Update
 from moorings_core.ports.errors import AlreadyExists, NotFound
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, name_of, namespace_of
 
 from . import timestamps, writes
 from .controller_ref import ClaimedObjects, is_controlled_by, reference_to
@@ -55,7 +55,7 @@ def template(revision: Object) -> Object:
 
 def surplus(owner: Object, old: Sequence[Object], live: Collection[str]) -> list[Intent]:
     """Delete the oldest revisions beyond revisionHistoryLimit; live: names of those that pods still have."""
-    dead = [revision for revision in old if revision["metadata"]["name"] not in live]
+    dead = [revision for revision in old if name_of(revision) not in live]
     limit = owner["spec"].get("revisionHistoryLimit", 10)
     return [writes.delete(CONTROLLER_REVISIONS, revision) for revision in dead[: max(len(dead) - limit, 0)]]
 
@@ -63,7 +63,7 @@ def surplus(owner: Object, old: Sequence[Object], live: Collection[str]) -> list
 def _make(owner: Object, resource: Resource, claim: ClaimedObjects, view: View, label: str, number: int) -> Result:
     """Create a revision. An existing one of that name with another template is a hash collision: count it and retry."""
     made = _revision(owner, label, number)
-    question = LiveRead(CONTROLLER_REVISIONS, made["metadata"]["namespace"], made["metadata"]["name"])
+    question = LiveRead(CONTROLLER_REVISIONS, namespace_of(made), name_of(made))
     if any(isinstance(error, AlreadyExists) for error in view.errors):
         answer = view.answers.get(question)
         if answer is None:

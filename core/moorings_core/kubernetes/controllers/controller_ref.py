@@ -10,7 +10,18 @@ from moorings_core.base.scheme.label_index import ByLabel, BySelector
 from moorings_core.base.scheme.selectors import LabelSelector, from_label_selector
 from moorings_core.ports.client import Patch
 from moorings_core.ports.errors import Invalid, NotFound
-from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.ports.objects import (
+    Key,
+    Object,
+    Resource,
+    is_deleting,
+    key_of,
+    labels_of,
+    name_of,
+    namespace_of,
+    owner_references_of,
+    uid_of,
+)
 
 from .framework import Intent, LiveRead, View, WorkKey
 
@@ -25,7 +36,7 @@ class ClaimedObjects(NamedTuple):
 
 def controller_of(obj: Object) -> Object | None:
     """Return the reference to the controlling owner, or None."""
-    for reference in obj["metadata"].get("ownerReferences") or ():
+    for reference in obj["metadata"].get("ownerReferences") or ():  # hot path
         if reference.get("controller"):
             return reference  # type: ignore[no-any-return]
     return None
@@ -34,7 +45,7 @@ def controller_of(obj: Object) -> Object | None:
 def is_controlled_by(obj: Object, owner: Object) -> bool:
     """Whether owner, by its uid, controls obj."""
     reference = controller_of(obj)
-    return reference is not None and reference.get("uid") == owner["metadata"]["uid"]
+    return reference is not None and reference.get("uid") == uid_of(owner)
 
 
 def reference_to(owner: Object) -> Object:
@@ -42,8 +53,8 @@ def reference_to(owner: Object) -> Object:
     return {
         "apiVersion": owner["apiVersion"],
         "kind": owner["kind"],
-        "name": owner["metadata"]["name"],
-        "uid": owner["metadata"]["uid"],
+        "name": name_of(owner),
+        "uid": uid_of(owner),
         "controller": True,
         "blockOwnerDeletion": True,
     }
@@ -55,13 +66,13 @@ def by_controller(obj: Object) -> tuple[str]:
     Users can write any text as an owner's uid, so without the namespace their objects would count for others' workloads.
     """
     reference = controller_of(obj)
-    namespace = obj["metadata"].get("namespace", "")
+    namespace = namespace_of(obj)
     return (f"{namespace}/{reference['uid']}" if reference else namespace,)
 
 
 def dependents_key(owner: Object) -> str:
     """Return the value under which the index "controller" has the objects that an owner controls."""
-    return f"{owner['metadata'].get('namespace', '')}/{owner['metadata']['uid']}"
+    return f"{namespace_of(owner)}/{uid_of(owner)}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,11 +89,11 @@ class ControllerRefManager:
         before, after = old and controller_of(old), new and controller_of(new)
         keys: list[WorkKey] = []
         if old and before and before.get("kind") == self.owner.kind and before != after:
-            keys.append(Key(old["metadata"].get("namespace", ""), before["name"]))
+            keys.append(Key(namespace_of(old), before["name"]))
         if new and after and after.get("kind") == self.owner.kind:
-            keys.append(Key(new["metadata"].get("namespace", ""), after["name"]))
-        if new and not after and new["metadata"].get("labels") and not new["metadata"].get("deletionTimestamp"):
-            owners = view.summary(self.owner, "namespace", new["metadata"]["namespace"], BySelector, selector_of)
+            keys.append(Key(namespace_of(new), after["name"]))
+        if new and not after and new["metadata"].get("labels") and not is_deleting(new):
+            owners = view.summary(self.owner, "namespace", namespace_of(new), BySelector, selector_of)
             keys.extend(owners.selecting(new["metadata"]["labels"]))
         return keys
 
@@ -92,14 +103,14 @@ class ControllerRefManager:
         owned: list[Object] = []
         others: list[Object] = []
         for obj in view.by_index(self.dependent, "controller", dependents_key(owner)):
-            (owned if self.belongs(owner, obj) and selector.matches(obj["metadata"].get("labels") or {}) else others).append(obj)
+            (owned if self.belongs(owner, obj) and selector.matches(labels_of(obj)) else others).append(obj)
         adopted = self.adopt(owner, view)
         return ClaimedObjects([*owned, *adopted.owned], [*self.release(owner, others), *adopted.intents], adopted.reads)
 
     def release(self, owner: Object, unselected: Iterable[Object]) -> list[Intent]:
         """Release dependents that no longer match, unless they or their owner are being deleted."""
-        alive = not owner["metadata"].get("deletionTimestamp")
-        return [self._release(owner, obj) for obj in unselected if alive and not obj["metadata"].get("deletionTimestamp")]
+        alive = not is_deleting(owner)
+        return [self._release(owner, obj) for obj in unselected if alive and not is_deleting(obj)]
 
     def adopt(self, owner: Object, view: View) -> ClaimedObjects:
         """Adopt matching orphans; `owned` has only these.
@@ -109,7 +120,7 @@ class ControllerRefManager:
         """
         metadata = owner["metadata"]
         orphans = view.summary(self.dependent, "controller", metadata["namespace"], ByLabel).selected(selector_of(owner))
-        wanted = [obj for obj in orphans if not obj["metadata"].get("deletionTimestamp") and self.belongs(owner, obj)]
+        wanted = [obj for obj in orphans if not is_deleting(obj) and self.belongs(owner, obj)]
         if not wanted or metadata.get("deletionTimestamp"):
             return ClaimedObjects((), (), ())
         question = LiveRead(self.owner, metadata["namespace"], metadata["name"])
@@ -122,11 +133,11 @@ class ControllerRefManager:
         return ClaimedObjects(wanted, [self._adopt(owner, obj) for obj in wanted], ())
 
     def _adopt(self, owner: Object, obj: Object) -> Intent:
-        return self._change(obj, [*(obj["metadata"].get("ownerReferences") or ()), reference_to(owner)])
+        return self._change(obj, [*owner_references_of(obj), reference_to(owner)])
 
     def _release(self, owner: Object, obj: Object) -> Intent:
-        uid = owner["metadata"]["uid"]
-        return self._change(obj, [r for r in obj["metadata"].get("ownerReferences") or () if r.get("uid") != uid])
+        uid = uid_of(owner)
+        return self._change(obj, [r for r in owner_references_of(obj) if r.get("uid") != uid])
 
     def _change(self, obj: Object, references: Sequence[Object]) -> Intent:
         metadata = obj["metadata"]

@@ -14,7 +14,7 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 from moorings_core.client.resources import CRON_JOBS, JOBS
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists, NotFound
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, annotations_of, is_deleting, key_of, name_of, uid_of
 
 from . import timestamps, writes
 from .controller_ref import by_controller, controller_of, dependents_key, own_key, reference_to
@@ -51,8 +51,8 @@ class CronJobController:
         split = _Missing([], [])
         for question, reference in missing.items():
             (split.gone if _is_gone(view.answers[question], reference) else split.unseen).append(reference)
-        step = _Step(owner, [job for job in jobs if INSTANTIATE not in (job["metadata"].get("annotations") or {})], split, now)
-        if not owner["metadata"].get("deletionTimestamp"):
+        step = _Step(owner, [job for job in jobs if INSTANTIATE not in annotations_of(job)], split, now)
+        if not is_deleting(owner):
             step.do()
         return Result([*step.intents, *writes.status(CRON_JOBS, owner, step.status)], step.events, requeue_after=step.again)
 
@@ -131,8 +131,8 @@ class _Step:
 
     def _delete(self, doomed: Iterable[Object]) -> None:
         for job in doomed:
-            if not job["metadata"].get("deletionTimestamp"):
-                done = PendingEvent(self.owner, "Normal", "SuccessfulDelete", f"Deleted job {job['metadata']['name']}")
+            if not is_deleting(job):
+                done = PendingEvent(self.owner, "Normal", "SuccessfulDelete", f"Deleted job {name_of(job)}")
                 failed = PendingEvent(self.owner, "Warning", "FailedDelete", "Deleted job: {error}")
                 self.intents.append(writes.delete(JOBS, job, done=done, failed=failed))
 
@@ -140,18 +140,18 @@ class _Step:
         """Return the status as Jobs have it now; a reference to one stays as it was written first."""
         status = dict(self.owner.get("status", {}))
         known = {reference.get("uid"): reference for reference in status.pop("active", None) or ()}
-        active = [job for job in self.active if job["metadata"]["uid"] in known or not job["metadata"].get("deletionTimestamp")]
-        if found := [*(known.get(job["metadata"]["uid"]) or _reference(job) for job in active), *missing.unseen]:
+        active = [job for job in self.active if uid_of(job) in known or not is_deleting(job)]
+        if found := [*(known.get(uid_of(job)) or _reference(job) for job in active), *missing.unseen]:
             status["active"] = found
         for reference in missing.gone:
             self._tell("Normal", "MissingJob", f"Active job went missing: {reference['name']}")
         for job in active:
-            if job["metadata"]["uid"] not in known and SCHEDULED not in (job["metadata"].get("annotations") or {}):
-                said = f"Saw a job that the controller did not create or forgot: {job['metadata']['name']}"
+            if uid_of(job) not in known and SCHEDULED not in annotations_of(job):
+                said = f"Saw a job that the controller did not create or forgot: {name_of(job)}"
                 self._tell("Warning", "UnexpectedJob", said)
         for job in self.finished:
-            if job["metadata"]["uid"] in known:
-                said = f"Saw completed job: {job['metadata']['name']}, condition: {(finish_of(job) or {})['type']}"
+            if uid_of(job) in known:
+                said = f"Saw completed job: {name_of(job)}, condition: {(finish_of(job) or {})['type']}"
                 self._tell("Normal", "SawCompletedJob", said)
         ends = [status.get("lastSuccessfulTime"), *(job["status"].get("completionTime") for job in self.finished)]
         if latest := max(filter(None, ends), default=None):
@@ -164,14 +164,14 @@ class _Step:
 
 def _missing(owner: Object, jobs: Iterable[Object]) -> list[Object]:
     """Return the references in the status to Jobs that are not there."""
-    present = {job["metadata"]["uid"] for job in jobs}
+    present = {uid_of(job) for job in jobs}
     active = owner.get("status", {}).get("active") or ()
     return [reference for reference in active if reference.get("name") and reference.get("uid") not in present]
 
 
 def _is_gone(answer: Answer, reference: Object) -> bool:
     """Whether a live read says that a Job is not there, or another one of its name."""
-    return isinstance(answer, NotFound) or (isinstance(answer, dict) and answer["metadata"]["uid"] != reference.get("uid"))
+    return isinstance(answer, NotFound) or (isinstance(answer, dict) and uid_of(answer) != reference.get("uid"))
 
 
 def _job(owner: Object, due: datetime) -> Object:

@@ -15,7 +15,7 @@ from moorings_core.base.supervise import supervise
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Object, Resource, condition_status
+from moorings_core.ports.objects import Object, Resource, condition_status, name_of
 
 from .framework import Cache, ControllerLoop, Watch
 
@@ -55,7 +55,7 @@ class CustomResourceWatcher:
     def _observe(self, old: Object | None, new: Object | None) -> None:
         changed = new or old
         assert changed is not None
-        name = changed["metadata"]["name"]
+        name = name_of(changed)
         wanted = watched_version(new) if new is not None and condition_status(new, "Established") == "True" else None
         running = self._running.get(name)
         if running is not None and running[0] != wanted:

@@ -8,7 +8,7 @@ from itertools import chain, islice
 
 from moorings_core.client.resources import CONTROLLER_REVISIONS, DAEMON_SETS, NODES, PODS
 from moorings_core.ports.client import Create
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, annotations_of, is_deleting, key_of, name_of, namespace_of, uid_of
 
 from . import controller_history, daemonset_pods, deployment_rolling, pods, writes
 from .controller_ref import ControllerRefManager, by_controller, own_key
@@ -43,7 +43,7 @@ class DaemonSetController:
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Return the next step of a set."""
         owner = view.get(DAEMON_SETS, key[1], key[0])
-        if owner is None or owner["metadata"].get("deletionTimestamp"):
+        if owner is None or is_deleting(owner):
             self._ledgers.drop(key)
             return Result()
         revisions = self._revisions.claim(owner, view)
@@ -53,12 +53,12 @@ class DaemonSetController:
         if past.present is None:
             return past.result
         digest = str(past.present["metadata"]["labels"][controller_history.HASH])
-        basis = (owner["metadata"]["uid"], owner["spec"], owner["metadata"].get("annotations"), digest)
+        basis = (uid_of(owner), owner["spec"], owner["metadata"].get("annotations"), digest)
         with self._ledgers.use(key, basis, lambda: DaemonNodes(owner, digest, OwnedPods(self._pods, owner))) as nodes:
             nodes.update(view, now)
         step = _Step(owner, nodes, 1 if view.errors else BURST, now)
         step.do()
-        kept = {r["metadata"]["name"] for r in past.old if nodes.owned.revisions[r["metadata"]["labels"].get(controller_history.HASH)]}
+        kept = {name_of(r) for r in past.old if nodes.owned.revisions[r["metadata"]["labels"].get(controller_history.HASH)]}
         released, forgotten = self._pods.release(owner, nodes.owned.unselected.values()), controller_history.surplus(owner, past.old, kept)
         intents = [*past.result.intents, *released, *step.intents, *forgotten, *writes.status(DAEMON_SETS, owner, step.status())]
         return Result(intents, step.events, requeue_after=nodes.tally.until_due(now))
@@ -101,13 +101,13 @@ class _Step:
     def _create(self, node: str, failures: int = 0) -> None:
         pod = daemonset_pods.pod_for(self.owner, node, self.nodes.digest)
         if failures:
-            pod["metadata"]["annotations"] = {**pod["metadata"].get("annotations", {}), FAILURES: str(failures)}
+            pod["metadata"]["annotations"] = {**annotations_of(pod), FAILURES: str(failures)}
         done = PendingEvent(self.owner, "Normal", "SuccessfulCreate", "Created pod: {name}")
         self.intents.append(Intent(Create(PODS, pod), done, PendingEvent(self.owner, "Warning", "FailedCreate", "Error creating: {error}")))
 
     def _delete(self, doomed: Iterable[Object]) -> None:
         for pod in doomed:
-            done = PendingEvent(self.owner, "Normal", "SuccessfulDelete", f"Deleted pod: {pod['metadata']['name']}")
+            done = PendingEvent(self.owner, "Normal", "SuccessfulDelete", f"Deleted pod: {name_of(pod)}")
             failed = PendingEvent(self.owner, "Warning", "FailedDelete", "Error deleting: {error}")
             self.intents.append(writes.delete(PODS, pod, done=done, failed=failed))
 
@@ -132,7 +132,7 @@ class _Step:
 
 
 def _ended(owner: Object, pod: Object, node: str) -> PendingEvent:
-    name = f"{pod['metadata']['namespace']}/{pod['metadata']['name']}"
+    name = f"{namespace_of(pod)}/{name_of(pod)}"
     if pods.phase(pod) == "Failed":
         return PendingEvent(owner, "Warning", "FailedDaemonPod", f"Found failed daemon pod {name} on node {node}, will try to kill it")
     return PendingEvent(owner, "Normal", "SucceededDaemonPod", f"Found succeeded daemon pod {name} on node {node}, will try to delete it")

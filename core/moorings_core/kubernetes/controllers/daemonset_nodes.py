@@ -8,7 +8,7 @@ from itertools import chain
 
 from moorings_core.base.backoff import Backoff
 from moorings_core.client.resources import NODES
-from moorings_core.ports.objects import Object, is_deleting
+from moorings_core.ports.objects import Object, annotations_of, is_deleting, name_of, spec_of
 
 from . import daemonset_pods, deployment_rolling, pods, timestamps
 from .framework import View
@@ -27,7 +27,7 @@ class NodeTraits(ChangeLog):
     @staticmethod
     def facts(obj: Object) -> object:
         """Return labels and taints."""
-        return obj["metadata"].get("labels"), (obj.get("spec") or {}).get("taints")
+        return obj["metadata"].get("labels"), spec_of(obj).get("taints")
 
 
 class DaemonNodes:
@@ -58,7 +58,7 @@ class DaemonNodes:
 
     def _changed_nodes(self, view: View) -> Iterator[str]:
         for old, new in self._nodes.changes(view.summary(NODES, "namespace", "", NodeTraits), view):
-            name = (new or old or {})["metadata"]["name"]
+            name = name_of(new or old or {})
             self._places.pop(name, None)
             if new is not None:
                 self._places[name] = daemonset_pods.may_run(self.owner, new)
@@ -68,12 +68,12 @@ class DaemonNodes:
         for old, new in self.owned.changes(view):
             if old is not None:
                 yield (name := daemonset_pods.node_of(old))
-                del self._pods[name][old["metadata"]["name"]]
+                del self._pods[name][name_of(old)]
                 if not self._pods[name]:
                     del self._pods[name]
             if new is not None:
                 yield (name := daemonset_pods.node_of(new))
-                self._pods.setdefault(name, {})[new["metadata"]["name"]] = new
+                self._pods.setdefault(name, {})[name_of(new)] = new
 
 
 class DaemonNode:
@@ -174,6 +174,6 @@ def max_surge(owner: Object, nodes: int) -> int:
 def _failures(pod: Object) -> int:
     """Return how many pods have failed before this one. Its node and its namespace's users can write any text there."""
     try:
-        return max(int((pod["metadata"].get("annotations") or {}).get(FAILURES, 0)), 0)
+        return max(int(annotations_of(pod).get(FAILURES, 0)), 0)
     except ValueError:
         return 0

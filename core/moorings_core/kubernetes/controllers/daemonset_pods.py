@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 from moorings_core.base.component_helpers.node_affinity import is_selected
 from moorings_core.base.component_helpers.tolerations import Tolerations
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, labels_of, name_of, spec_of
 from moorings_core.ports.simulation import SIMULATED, is_simulated
 
 from . import pods
@@ -36,14 +36,14 @@ def may_run(owner: Object, node: Object) -> tuple[bool, bool]:
     """Return whether a node should run a pod of the set, and whether an existing one may continue to run."""
     spec = owner["spec"]["template"]["spec"]
     affinity = (spec.get("affinity") or {}).get("nodeAffinity") or {}
-    if spec.get("nodeName") not in (None, "", node["metadata"]["name"]):
+    if spec.get("nodeName") not in (None, "", name_of(node)):
         return False, False
     if not is_selected(spec.get("nodeSelector") or {}, affinity, node):
         return False, False
     if is_simulated(node) and not any(each.get("key") == SIMULATED for each in spec.get("tolerations") or ()):
         return False, False  # sets that tolerate every taint mean every machine, and would get thousands of pods that do nothing
     tolerations = Tolerations(tolerations_of(spec))
-    hostile = {t["effect"] for t in (node.get("spec") or {}).get("taints") or () if not tolerations.cover(t)}
+    hostile = {t["effect"] for t in spec_of(node).get("taints") or () if not tolerations.cover(t)}
     return not hostile & {"NoSchedule", "NoExecute"}, "NoExecute" not in hostile
 
 
@@ -67,9 +67,9 @@ def node_of(pod: Object) -> str:
 def pod_for(owner: Object, node: str, digest: str) -> Object:
     """Return a pod of the set's template for a node; digest: that of the template's revision."""
     template = owner["spec"]["template"]
-    pod = pods.from_template(template, owner, f"{owner['metadata']['name']}-")
+    pod = pods.from_template(template, owner, f"{name_of(owner)}-")
     pod["metadata"]["labels"][HASH] = digest
-    if generation := (owner["metadata"].get("annotations") or {}).get(GENERATION):
+    if generation := annotations_of(owner).get(GENERATION):
         pod["metadata"]["labels"][GENERATION_LABEL] = generation
     term = {"matchFields": [{"key": NAME_FIELD, "operator": "In", "values": [node]}]}
     affinity = dict(template["spec"].get("affinity") or {})
@@ -80,6 +80,6 @@ def pod_for(owner: Object, node: str, digest: str) -> Object:
 
 def is_updated(owner: Object, pod: Object, digest: str) -> bool:
     """Whether a pod is of the set's present template."""
-    labels = pod["metadata"].get("labels") or {}
-    generation = (owner["metadata"].get("annotations") or {}).get(GENERATION)
+    labels = labels_of(pod)
+    generation = annotations_of(owner).get(GENERATION)
     return labels.get(HASH) == digest or (generation is not None and labels.get(GENERATION_LABEL) == generation)

@@ -12,7 +12,7 @@ from datetime import datetime
 from moorings_core.client.resources import DEPLOYMENTS, PODS, REPLICA_SETS
 from moorings_core.ports.client import Create, Update
 from moorings_core.ports.errors import AlreadyExists, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, is_deleting, name_of, namespace_of
 
 from . import deployment_progress, deployment_revisions, deployment_rolling, pods, writes
 from .controller_ref import ControllerRefManager, by_controller, controller_of, dependents_key, is_controlled_by, own_key, selector_of
@@ -50,7 +50,7 @@ class DeploymentController:
         if claim.intents:
             return Result(claim.intents)
         sets = deployment_revisions.split_replica_sets(deployment, claim.owned)
-        if deployment["metadata"].get("deletionTimestamp"):
+        if is_deleting(deployment):
             return self._told(deployment, sets, now, [])
         noted = deployment_progress.note_pause(deployment, deployment_progress.note_new(deployment, sets, now), now)
         if intents := [*writes.status(DEPLOYMENTS, deployment, noted)] or deployment_revisions.renumber(deployment, sets):
@@ -96,7 +96,7 @@ class DeploymentController:
     def _begin(self, deployment: Object, sets: ReplicaSets, view: View, now: datetime) -> Result:
         """Create the set of the current template. An existing set of that name with another one is a hash collision: count it and retry."""
         made = deployment_revisions.new_set(deployment, sets)
-        question = LiveRead(REPLICA_SETS, made["metadata"]["namespace"], made["metadata"]["name"])
+        question = LiveRead(REPLICA_SETS, namespace_of(made), name_of(made))
         if any(isinstance(error, AlreadyExists) for error in view.errors):
             answer = view.answers.get(question)
             if answer is None:
@@ -105,7 +105,7 @@ class DeploymentController:
                 status = dict(deployment.get("status", {}))
                 status["collisionCount"] = status.get("collisionCount", 0) + 1
                 return Result(writes.status(DEPLOYMENTS, deployment, status))
-        size, name = made["spec"]["replicas"], made["metadata"]["name"]
+        size, name = made["spec"]["replicas"], name_of(made)
         said = f"Scaled up replica set {name} from 0 to {size}"
         done = PendingEvent(deployment, "Normal", "ScalingReplicaSet", said) if size else None
         failed = PendingEvent(deployment, "Warning", "ReplicaSetCreateError", f'Failed to create new replica set "{name}": {{error}}')
@@ -150,8 +150,8 @@ def _resize(deployment: Object, sets: ReplicaSets) -> list[Intent]:
 
 def _resized(deployment: Object, each: SizedReplicaSet) -> list[Intent]:
     before = each.obj["spec"].get("replicas", 1)
-    annotations = {**(each.obj["metadata"].get("annotations") or {}), **deployment_rolling.size_annotations(deployment)}
-    stale = each.active_or_changed and annotations != (each.obj["metadata"].get("annotations") or {})
+    annotations = {**annotations_of(each.obj), **deployment_rolling.size_annotations(deployment)}
+    stale = each.active_or_changed and annotations != annotations_of(each.obj)
     if each.replicas == before and not (stale and each.touched):
         return []
     metadata = {**each.obj["metadata"], "annotations": annotations}
@@ -167,7 +167,7 @@ def _clean_up(deployment: Object, sets: ReplicaSets) -> list[Intent]:
     limit = deployment["spec"].get("revisionHistoryLimit")
     if limit is None:
         return []
-    old = [each.obj for each in sets.old if not each.obj["metadata"].get("deletionTimestamp")]
+    old = [each.obj for each in sets.old if not is_deleting(each.obj)]
     surplus = sorted(old, key=deployment_revisions.number)[: max(len(old) - limit, 0)]
     return [writes.delete(REPLICA_SETS, obj) for obj in surplus if _is_empty(obj)]
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import datetime
 
-from moorings_core.ports.objects import Object, condition_of
+from moorings_core.ports.objects import Object, condition_of, name_of
 
 from . import conditions, deployment_revisions, deployment_rolling, timestamps
 from .deployment_rolling import ReplicaSets
@@ -45,7 +45,7 @@ def note_new(deployment: Object, sets: ReplicaSets, now: datetime) -> Object:
         or deployment_revisions.number(sets.new.obj) <= deployment_revisions.number(deployment)
     ):
         return status
-    name, fresh = sets.new.obj["metadata"]["name"], not sets.new.obj.get("status", {}).get("observedGeneration")
+    name, fresh = name_of(sets.new.obj), not sets.new.obj.get("status", {}).get("observedGeneration")
     updated, current = status.get("conditions") or (), condition_of(deployment, "Progressing")
     if current is not None and current.get("message", "").endswith(f' new replica set "{name}"'):
         return status
@@ -122,7 +122,7 @@ def _progress(deployment: Object, sets: ReplicaSets, status: Object, updated: Se
     settled = status.get("replicas", 0) == status.get("updatedReplicas", 0)
     if settled and current is not None and current.get("reason") == "NewReplicaSetAvailable":
         return list(updated)
-    name = sets.new.obj["metadata"]["name"] if sets.new else deployment["metadata"]["name"]
+    name = name_of(sets.new.obj) if sets.new else name_of(deployment)
     who = f'ReplicaSet "{name}"' if sets.new else f'Deployment "{name}"'
     if is_complete(deployment, status):
         said = f"{who} has successfully progressed."

@@ -13,7 +13,7 @@ import orjson
 from moorings_core.client.resources import DEPLOYMENTS, REPLICA_SETS
 from moorings_core.ports.client import Patch, Update
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 
 from . import deployment_rolling, timestamps
 from .controller_ref import reference_to
@@ -50,7 +50,7 @@ def same_template(one: Object, other: Object) -> bool:
 def number(obj: Object) -> int:
     """Return the revision of a set, 0 for none."""
     try:
-        return int((obj["metadata"].get("annotations") or {}).get(REVISION, 0))
+        return int(annotations_of(obj).get(REVISION, 0))
     except ValueError:
         return 0
 
@@ -62,7 +62,7 @@ def renumber(deployment: Object, sets: ReplicaSets) -> list[Intent]:
     obj = sets.new.obj
     annotations = _annotations(deployment, obj, 1 + max((number(each.obj) for each in sets.old), default=0))
     min_ready = deployment["spec"].get("minReadySeconds", 0)
-    if annotations != (obj["metadata"].get("annotations") or {}) or obj["spec"].get("minReadySeconds", 0) != min_ready:
+    if annotations != annotations_of(obj) or obj["spec"].get("minReadySeconds", 0) != min_ready:
         spec = {**obj["spec"], "minReadySeconds": min_ready}
         changed = {**obj, "metadata": {**obj["metadata"], "annotations": annotations}, "spec": spec}
         return [Intent(Update(REPLICA_SETS, changed), ignored_errors=(NotFound,))]
@@ -113,8 +113,8 @@ def template_hash(template: Object, collisions: int) -> str:
 
 
 def _annotations(deployment: Object, obj: Object, revision: int) -> Mapping[str, str]:
-    given: dict[str, str] = deployment["metadata"].get("annotations") or {}
-    result: dict[str, str] = {**(obj["metadata"].get("annotations") or {}), **{k: v for k, v in given.items() if k not in OWN}}
+    given = annotations_of(deployment)
+    result: dict[str, str] = {**annotations_of(obj), **{k: v for k, v in given.items() if k not in OWN}}
     before = number(obj)
     if before < revision:
         if result.get(REVISION):

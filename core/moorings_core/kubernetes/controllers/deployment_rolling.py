@@ -11,7 +11,7 @@ import math
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 
 from . import timestamps
 
@@ -199,7 +199,7 @@ def _is_saturated(deployment: Object, each: SizedReplicaSet) -> bool:
 
 def _noted(each: SizedReplicaSet, annotation: str) -> int | None:
     try:
-        return int((each.obj["metadata"].get("annotations") or {})[annotation])
+        return int(annotations_of(each.obj)[annotation])
     except (KeyError, ValueError):
         return None
 

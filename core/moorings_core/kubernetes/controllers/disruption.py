@@ -9,7 +9,7 @@ from datetime import datetime
 from moorings_core.base.scheme.kinds import Scheme
 from moorings_core.base.scheme.selectors import LabelSelector, from_label_selector
 from moorings_core.client.resources import POD_DISRUPTION_BUDGETS, PODS
-from moorings_core.ports.objects import Key, Object, Resource, condition_of, is_deleting, key_of
+from moorings_core.ports.objects import Key, Object, Resource, condition_of, is_deleting, key_of, labels_of, namespace_of, status_of
 
 from . import conditions, pods, selected_pods, timestamps, writes
 from .budget_custom_owners import UnknownScale, live_replicas, no_controller
@@ -121,7 +121,7 @@ def _scaled(value: int | str, total: int) -> int:
 
 def _disrupted(budget: Object, found: Mapping[str, Object], now: datetime) -> tuple[dict[str, str], float | None]:
     """Return the pods being evicted (disruptedPods), and the seconds until the next entry expires."""
-    noted = (budget.get("status") or {}).get("disruptedPods") or {}
+    noted = status_of(budget).get("disruptedPods") or {}
     names = (name for name in noted if name in found and not is_deleting(found[name]))
     left = {name: DELETION_SECONDS - timestamps.since(noted[name], now) for name in names}
     going = {name: noted[name] for name in sorted(left) if left[name] > 0}
@@ -129,7 +129,7 @@ def _disrupted(budget: Object, found: Mapping[str, Object], now: datetime) -> tu
 
 
 def _status(budget: Object, healthy: int, desired: int, expected: int, disrupted: Mapping[str, str], now: datetime) -> Object:
-    old = budget.get("status") or {}
+    old = status_of(budget)
     allowed = max(healthy - desired, 0) if expected > 0 else 0
     status: Object = {
         "currentHealthy": healthy,
@@ -146,7 +146,7 @@ def _status(budget: Object, healthy: int, desired: int, expected: int, disrupted
 
 
 def _failed(budget: Object, why: str, now: datetime) -> Object:
-    old = budget.get("status") or {}
+    old = status_of(budget)
     updated = _conditions(old, "False", "SyncFailed", why, old.get("observedGeneration", 0), now)
     return {**old, "disruptionsAllowed": 0, "conditions": updated}
 
@@ -163,10 +163,10 @@ def _conditions(old: Object, word: str, reason: str, message: str, generation: i
 
 def _budgets_of_pod(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     """A change of a pod affects the budgets that select it, or did before."""
-    namespace = (new or old or {})["metadata"].get("namespace", "")
+    namespace = namespace_of(new or old or {})
     if not view.count(POD_DISRUPTION_BUDGETS, "namespace", namespace):
         return ()
-    labels = [pod["metadata"].get("labels") or {} for pod in (old, new) if pod is not None]
+    labels = [labels_of(pod) for pod in (old, new) if pod is not None]
     return [key for each in (labels[:1] if labels[0] == labels[-1] else labels) for key in _selecting(view, namespace, each)]
 
 
@@ -177,7 +177,7 @@ def _budgets_of_owner(view: View, old: Object | None, new: Object | None) -> Ite
     owner = new if new is not None else old
     assert owner is not None
     labels = ((owner["spec"].get("template") or {}).get("metadata") or {}).get("labels") or {}
-    yield from _selecting(view, owner["metadata"].get("namespace", ""), labels)
+    yield from _selecting(view, namespace_of(owner), labels)
 
 
 def _budgets_of_custom_owner(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:

@@ -13,7 +13,7 @@ from sortedcontainers import SortedDict
 from moorings_core.client.resources import ENDPOINTS, NODES, PODS, SERVICES
 from moorings_core.ports.client import Create, Update
 from moorings_core.ports.errors import AlreadyExists, NotFound
-from moorings_core.ports.objects import Object, is_deleting
+from moorings_core.ports.objects import Object, is_deleting, labels_of, name_of, namespace_of
 
 from . import endpoints_model as model
 from . import pods, writes
@@ -49,11 +49,11 @@ class EndpointsController:
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Say what to write for a Service."""
         service, stored = view.get(SERVICES, key[1], key[0]), view.get(ENDPOINTS, key[1], key[0])
-        if service is None or not model.is_selecting(service) or service["metadata"].get("deletionTimestamp"):
+        if service is None or not model.is_selecting(service) or is_deleting(service):
             if key in self._ledgers:
                 model.forget(key, view)
                 self._ledgers.drop(key)
-            ours = service is None and stored is not None and (stored["metadata"].get("labels") or {}).get(MANAGER) == OURS
+            ours = service is None and stored is not None and labels_of(stored).get(MANAGER) == OURS
             return Result([writes.delete(ENDPOINTS, stored)] if stored is not None and ours else [])
         with self._ledgers.use(key, (service["spec"], service["metadata"].get("annotations")), lambda: _Addresses(service)) as addresses:
             subsets, over = addresses.subsets(view)
@@ -128,8 +128,8 @@ def _unnamed(subset: Object) -> Object:
 
 
 def _endpoints(service: Object, stored: Object | None, subsets: Sequence[Object], over: bool) -> Object:
-    metadata = dict(stored["metadata"]) if stored else {"name": service["metadata"]["name"], "namespace": service["metadata"]["namespace"]}
-    labels = {**(service["metadata"].get("labels") or {}), MANAGER: OURS}
+    metadata: Object = dict(stored["metadata"]) if stored else {"name": name_of(service), "namespace": namespace_of(service)}
+    labels = {**labels_of(service), MANAGER: OURS}
     labels |= {model.HEADLESS: ""} if model.is_headless(service) else {}
     metadata["labels"] = labels
     annotations = {k: v for k, v in (metadata.get("annotations") or {}).items() if k != OVER_CAPACITY}

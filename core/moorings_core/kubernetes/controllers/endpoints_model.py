@@ -8,7 +8,7 @@ from typing import NamedTuple
 from moorings_core.base.addresses import family_of
 from moorings_core.base.component_helpers.sidecars import sidecars
 from moorings_core.client.resources import SERVICES
-from moorings_core.ports.objects import Key, Object, is_deleting, key_of
+from moorings_core.ports.objects import Key, Object, is_deleting, key_of, labels_of, name_of, namespace_of
 
 from . import pods, selected_pods
 from .controller_ref import selector_of
@@ -49,7 +49,7 @@ def publishes_unready(service: Object) -> bool:
 
 def by_selecting(service: Object) -> Iterable[str]:
     """Index function "selecting": Services that select pods, under their namespace."""
-    return (service["metadata"]["namespace"],) if is_selecting(service) else ()
+    return (namespace_of(service),) if is_selecting(service) else ()
 
 
 def pod_changes(service: Object, view: View) -> ChangeLog:
@@ -100,19 +100,19 @@ def reference(pod: Object) -> Object:
 def hostname(service: Object, pod: Object) -> str:
     """Return the name under which DNS knows this pod within the Service, or ""."""
     spec = pod["spec"]
-    named = spec.get("hostname") and spec.get("subdomain") == service["metadata"]["name"]
+    named = spec.get("hostname") and spec.get("subdomain") == name_of(service)
     return str(spec["hostname"]) if named else ""
 
 
 def services_of(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     """The mapping of a Watch on pods: the Services that the change matters to."""
-    namespace = (new or old or {})["metadata"]["namespace"]
+    namespace = namespace_of(new or old or {})
     if not view.count(SERVICES, "selecting", namespace):
         return ()
     backing = [pod for pod in (old, new) if pod is not None and addresses(pod)]
     if len(backing) == 2 and _facts(backing[0]) == _facts(backing[1]):
         return ()
-    labels = [pod["metadata"].get("labels") or {} for pod in backing]
+    labels = [labels_of(pod) for pod in backing]
     distinct = labels[:1] if labels[:1] == labels[1:] else labels
     return [key for each in distinct for key in selected_pods.selecting(view, SERVICES, "selecting", selector_of, namespace, each)]
 

@@ -9,7 +9,7 @@ from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, PODS, SERVICES
 from moorings_core.ports.client import Create, Update
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, is_deleting, key_of, labels_of, name_of, namespace_of
 
 from . import endpoints_model as model
 from . import timestamps, topology_hints, writes
@@ -48,7 +48,7 @@ class EndpointSliceController:
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Return the writes of a Service's slices."""
         service = view.get(SERVICES, key[1], key[0])
-        if service is None or service["metadata"].get("deletionTimestamp") or not model.is_selecting(service):
+        if service is None or is_deleting(service) or not model.is_selecting(service):
             if key in self._ledgers:
                 model.forget(key, view)
                 self._ledgers.drop(key)
@@ -65,7 +65,7 @@ class EndpointSliceController:
             found = _write(service, each, now, keep_empty=any(each is kept for kept in plan.placeholders))
             intents += found
             if each.stored is not None and (found or not each.endpoints):  # an empty slice has to go when endpoints come
-                suspects.add(each.stored["metadata"]["name"])
+                suspects.add(name_of(each.stored))
         ledger.suspects = suspects
         return Result(intents, notes)
 
@@ -110,8 +110,8 @@ def _new(service: Object, group: Group, endpoints: Sequence[Object], labels: Map
         "apiVersion": ENDPOINT_SLICES.api_version,
         "kind": ENDPOINT_SLICES.kind,
         "metadata": {
-            "generateName": f"{service['metadata']['name']}-",
-            "namespace": service["metadata"]["namespace"],
+            "generateName": f"{name_of(service)}-",
+            "namespace": namespace_of(service),
             "labels": labels,
             "annotations": {TRIGGERED: timestamps.stamp(now)},
             "ownerReferences": [reference_to(service)],
@@ -123,8 +123,8 @@ def _new(service: Object, group: Group, endpoints: Sequence[Object], labels: Map
 
 
 def _labels(service: Object, stored: Object | None) -> dict[str, str]:
-    labels = {k: v for k, v in (service["metadata"].get("labels") or {}).items() if k not in (SERVICE, MANAGER, model.HEADLESS)}
-    labels |= {SERVICE: service["metadata"]["name"], MANAGER: MANAGED_BY}
+    labels = {k: v for k, v in labels_of(service).items() if k not in (SERVICE, MANAGER, model.HEADLESS)}
+    labels |= {SERVICE: name_of(service), MANAGER: MANAGED_BY}
     return labels | ({model.HEADLESS: ""} if model.is_headless(service) else {})
 
 
@@ -133,9 +133,9 @@ def _by_automatic(service: Object) -> Iterable[str]:
 
 
 def _by_service(stored: Object) -> Iterable[str]:
-    labels = stored["metadata"].get("labels") or {}
+    labels = labels_of(stored)
     ours = labels.get(MANAGER) == MANAGED_BY and SERVICE in labels
-    return (f"{stored['metadata'].get('namespace', '')}/{labels[SERVICE]}",) if ours else ()
+    return (f"{namespace_of(stored)}/{labels[SERVICE]}",) if ours else ()
 
 
 def _service_of_slice(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
@@ -153,5 +153,5 @@ def _services_of_node(view: View, old: Object | None, new: Object | None) -> Ite
     if zones[0] == zones[1]:
         return
     node = new if new is not None else old
-    for pod in view.by_index(PODS, "node", node["metadata"]["name"]) if node else ():
+    for pod in view.by_index(PODS, "node", name_of(node)) if node else ():
         yield from model.services_of(view, None, pod)

@@ -6,7 +6,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
 from moorings_core.client.resources import ENDPOINT_SLICES
-from moorings_core.ports.objects import Key, Object, is_deleting, key_of
+from moorings_core.ports.objects import Key, Object, is_deleting, key_of, name_of
 
 from . import endpoints_model as model
 from . import pods, topology_hints
@@ -52,7 +52,7 @@ class SliceLedger:
 
     def held(self, group: Group, stored: Object) -> list[Object]:
         """Return the wanted endpoints that stay in a slice: one that several slices hold stays in the first by name."""
-        wanted, name = self.wanted.get(group, {}), stored["metadata"]["name"]
+        wanted, name = self.wanted.get(group, {}), name_of(stored)
         return [wanted[uid] for uid in _uids(stored) if uid in wanted and min(self._holders[group, uid]) == name]
 
     def _pod_changed(self, key: Key, after: list[tuple[Group, Object]]) -> None:
@@ -92,7 +92,7 @@ class SliceLedger:
     def _slice_changed(self, old: Object | None, new: Object | None) -> None:
         if old is None and new is None:
             return
-        name = (new or old or {})["metadata"]["name"]
+        name = name_of(new or old or {})
         before, after = self._count(old, -1), self._count(new, 1)
         for place in before - after:
             self._holders[place].remove(name)
@@ -107,7 +107,7 @@ class SliceLedger:
         """Add a slice or take it away; return the endpoints that it holds."""
         if stored is None:
             return set()
-        name, group, endpoints = stored["metadata"]["name"], group_of(stored), stored.get("endpoints") or ()
+        name, group, endpoints = name_of(stored), group_of(stored), stored.get("endpoints") or ()
         zones = topology_hints.hinted_zones(endpoints)
         self.hints[group[0]].update({zone: sign * count for zone, count in zones.items()})
         tags = {group: True, (group[0], "hinted"): any("hints" in each for each in endpoints), (group[0], "lacks hints"): "" in zones}

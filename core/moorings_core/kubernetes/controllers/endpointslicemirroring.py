@@ -13,7 +13,7 @@ from moorings_core.base.addresses import family_of
 from moorings_core.client.resources import ENDPOINT_SLICES, ENDPOINTS, SERVICES
 from moorings_core.ports.client import Create, Update
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, is_deleting, key_of, labels_of, name_of, namespace_of
 
 from . import endpoints_model as model
 from . import writes
@@ -42,7 +42,7 @@ class EndpointSliceMirroringController:
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Return the writes of the slices that mirror Endpoints."""
         endpoints, service = view.get(ENDPOINTS, key[1], key[0]), view.get(SERVICES, key[1], key[0])
-        stored = sorted(view.by_index(ENDPOINT_SLICES, "mirrored", "/".join(key)), key=lambda s: str(s["metadata"]["name"]))
+        stored = sorted(view.by_index(ENDPOINT_SLICES, "mirrored", "/".join(key)), key=lambda s: name_of(s))
         if endpoints is None or service is None or service["spec"].get("selector") or not is_mirrored(endpoints):
             return Result([writes.delete(ENDPOINT_SLICES, piece) for piece in stored])
         wanted, notes = wanted_of(endpoints)
@@ -54,11 +54,11 @@ class EndpointSliceMirroringController:
             if found is None:
                 intents.append(Intent(Create(ENDPOINT_SLICES, new)))
                 continue
-            kept.add(found["metadata"]["name"])
+            kept.add(name_of(found))
             if _differs(found, new):
                 metadata = {**found["metadata"], **{k: new["metadata"][k] for k in ("labels", "annotations", "ownerReferences")}}
                 intents.append(Intent(Update(ENDPOINT_SLICES, {**found, **new, "metadata": metadata}), ignored_errors=(NotFound,)))
-        intents += [writes.delete(ENDPOINT_SLICES, piece) for piece in stored if piece["metadata"]["name"] not in kept]
+        intents += [writes.delete(ENDPOINT_SLICES, piece) for piece in stored if name_of(piece) not in kept]
         return Result(intents, notes)
 
 
@@ -144,13 +144,13 @@ def _group_of(piece: Object) -> Group:
 
 
 def _by_name(piece: Object) -> Iterable[str]:
-    labels = piece["metadata"].get("labels") or {}
-    mine = labels.get(MANAGER) == MANAGED_BY and SERVICE in labels and not piece["metadata"].get("deletionTimestamp")
-    return (f"{piece['metadata'].get('namespace', '')}/{labels[SERVICE]}",) if mine else ()
+    labels = labels_of(piece)
+    mine = labels.get(MANAGER) == MANAGED_BY and SERVICE in labels and not is_deleting(piece)
+    return (f"{namespace_of(piece)}/{labels[SERVICE]}",) if mine else ()
 
 
 def _owner(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     for piece in (old, new):
-        labels = (piece or {"metadata": {}})["metadata"].get("labels") or {}
+        labels = labels_of(piece or {"metadata": {}})
         if piece is not None and labels.get(MANAGER) == MANAGED_BY and SERVICE in labels:
             yield (key_of(piece).namespace, labels[SERVICE])

@@ -19,7 +19,7 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.resources import EVENTS
 from moorings_core.ports.client import Client, Delete
 from moorings_core.ports.errors import ApiError, Conflict, NotFound
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, resource_version_of
 
 log = get_logger(__name__)
 TTL_SECONDS = 3600.0
@@ -42,7 +42,7 @@ class EventTtl:
             tasks.create_task(events.run())
             await events.synced(timeout=TTL_SECONDS)
             now = self._clock()
-            found = ((key, (min(event["written"], now), _version(event))) for key, event in events.items.items())
+            found = ((key, (min(event["written"], now), resource_version_of(event))) for key, event in events.items.items())
             self._written = OrderedDict(sorted(found, key=lambda item: item[1]))
             events.on_change(self._changed, known=False)
             while True:
@@ -51,7 +51,7 @@ class EventTtl:
     def _changed(self, old: Object | None, new: Object | None) -> None:
         self._written.pop(key_of(new or old or {}), None)
         if new is not None:
-            self._written[key_of(new)] = self._clock(), _version(new)
+            self._written[key_of(new)] = self._clock(), resource_version_of(new)
 
     async def _delete_some(self) -> int:
         """Delete one batch, and return how many left the queue."""
@@ -88,10 +88,6 @@ def _trimmed(event: Object) -> Object:
     """Return the little that is read here: with whole Events, those that the API server has packed would stay decoded."""
     metadata = {name: event["metadata"][name] for name in ("namespace", "name", "resourceVersion")}
     return {"metadata": metadata, "written": _last_written(event)}
-
-
-def _version(event: Object) -> str:
-    return str(event["metadata"]["resourceVersion"])
 
 
 def _last_written(event: Object) -> float:

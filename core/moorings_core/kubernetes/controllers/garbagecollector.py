@@ -13,7 +13,17 @@ from itertools import islice
 from moorings_core.client.informer import IndexFunction
 from moorings_core.ports.client import Delete, Patch, Propagation
 from moorings_core.ports.errors import Conflict, Invalid, NotFound
-from moorings_core.ports.objects import Object, Resource, finalizers_of
+from moorings_core.ports.objects import (
+    Object,
+    Resource,
+    finalizers_of,
+    is_deleting,
+    name_of,
+    namespace_of,
+    owner_references_of,
+    resource_version_of,
+    uid_of,
+)
 
 from . import writes
 from .framework import Intent, LiveRead, PendingEvent, Result, View, Watch, WorkKey
@@ -65,7 +75,7 @@ class GarbageCollector:
         obj = view.get(resource, name, namespace)
         if obj is None:
             return Result()
-        if obj["metadata"].get("deletionTimestamp"):
+        if is_deleting(obj):
             return self._deleting(resource, obj, view)
         if not obj["metadata"].get("ownerReferences"):
             return Result()
@@ -106,9 +116,9 @@ class GarbageCollector:
                     yield resource, obj
 
     def _waiting_owners(self, obj: Object, view: View) -> Iterable[WorkKey]:
-        for reference in obj["metadata"].get("ownerReferences") or ():
+        for reference in owner_references_of(obj):
             found = self._owner(obj, reference, view)
-            if found is not None and found[1]["metadata"].get("deletionTimestamp"):
+            if found is not None and is_deleting(found[1]):
                 yield _key(*found)
 
     def _kind(self, reference: Object) -> Resource | None:
@@ -154,7 +164,7 @@ class GarbageCollector:
 
     def _ask(self, obj: Object, reference: Object, view: View) -> bool | LiveRead | PendingEvent:
         """Return whether the owner is gone; a Question while that is not known; a Note if the reference can't be followed."""
-        resource, namespace = self._kind(reference), obj["metadata"].get("namespace", "")
+        resource, namespace = self._kind(reference), namespace_of(obj)
         if resource is None:
             return False  # a kind we do not know may be one that is not served at the moment
         if resource.namespaced and not namespace:
@@ -168,21 +178,21 @@ class GarbageCollector:
             return True
         if isinstance(answer, Exception):
             raise answer
-        return bool(isinstance(answer, dict) and answer["metadata"]["uid"] != reference["uid"])
+        return bool(isinstance(answer, dict) and uid_of(answer) != reference["uid"])
 
     def _foreground(self, resource: Resource, obj: Object, view: View) -> Result:
         """All owners are terminating and wait for this object. Breaks cycles of owners that wait for each other."""
         dependents = list(self._dependents(obj, view))
         propagation: Propagation = "Foreground" if dependents else _own_policy(obj)
         if any(_is_foreground(dependent) for _, dependent in dependents):
-            return Result([_unblock(resource, obj), _delete(resource, obj, propagation, obj["metadata"]["resourceVersion"])])
+            return Result([_unblock(resource, obj), _delete(resource, obj, propagation, resource_version_of(obj))])
         return _collect(resource, obj, propagation, view)
 
     def _deleting(self, resource: Resource, obj: Object, view: View) -> Result:
-        finalizers = obj["metadata"].get("finalizers") or ()
+        finalizers = finalizers_of(obj)
         dependents = self._dependents(obj, view)
         if ORPHAN in finalizers:
-            uid = obj["metadata"]["uid"]
+            uid = uid_of(obj)
             if released := [_disown(kind, dependent, {uid}) for kind, dependent in islice(dependents, BURST)]:
                 return Result(released)
             return Result([writes.without_finalizer(resource, obj, ORPHAN)])
@@ -196,7 +206,7 @@ def _word(resource: Resource) -> str:
 
 
 def _key(resource: Resource, obj: Object) -> WorkKey:
-    return (obj["metadata"].get("namespace", ""), _word(resource), obj["metadata"]["name"])
+    return (namespace_of(obj), _word(resource), name_of(obj))
 
 
 def _facts(obj: Object) -> tuple[object, ...]:
@@ -205,16 +215,16 @@ def _facts(obj: Object) -> tuple[object, ...]:
 
 
 def _is_foreground(obj: Object) -> bool:
-    return bool(obj["metadata"].get("deletionTimestamp")) and FOREGROUND in finalizers_of(obj)
+    return is_deleting(obj) and FOREGROUND in finalizers_of(obj)
 
 
 def _blocks(dependent: Object, owner: Object) -> bool:
-    references: Iterable[Mapping[str, object]] = dependent["metadata"].get("ownerReferences") or ()
-    return any(r.get("uid") == owner["metadata"]["uid"] and r.get("blockOwnerDeletion") for r in references)
+    references: Iterable[Mapping[str, object]] = owner_references_of(dependent)
+    return any(r.get("uid") == uid_of(owner) and r.get("blockOwnerDeletion") for r in references)
 
 
 def _own_policy(obj: Object) -> Propagation:
-    finalizers = obj["metadata"].get("finalizers") or ()
+    finalizers = finalizers_of(obj)
     return "Orphan" if ORPHAN in finalizers else "Foreground" if FOREGROUND in finalizers else "Background"
 
 

@@ -13,7 +13,7 @@ from itertools import islice, takewhile
 from moorings_core.client.resources import JOBS, PODS
 from moorings_core.ports.client import Create, Delete
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object, condition_of
+from moorings_core.ports.objects import Object, condition_of, finalizers_of, is_deleting, name_of, namespace_of, owner_references_of, uid_of
 
 from . import conditions, job_policies, pods, timestamps, writes
 from .controller_ref import ControllerRefManager, by_controller, dependents_key, own_key, selector_of
@@ -44,7 +44,7 @@ class JobController:
         if not (old and "finalizers" in old["metadata"]) and not (new and "finalizers" in new["metadata"]):
             return keys
         tracked = (pod for pod in (old, new) if pod is not None and is_tracked(pod))
-        return [*keys, *((pod["metadata"]["namespace"], job_name_of(pod)) for pod in tracked)]
+        return [*keys, *((namespace_of(pod), job_name_of(pod)) for pod in tracked)]
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Return the next step of a Job. The name "" stands for tracked pods that have lost both their controller and their labels."""
@@ -72,7 +72,7 @@ class JobController:
     @staticmethod
     def _strays(key: WorkKey, job: Object | None, view: View) -> Result:
         """Remove the tracking finalizer from pods of a deleted Job: they will not be counted any more."""
-        uid = job["metadata"]["uid"] if job else ""
+        uid = uid_of(job) if job else ""
         done = job is not None and finish_of(job) is not None
         name = "/".join(key)
         if view.count(PODS, "job", name) == (view.count(PODS, "job", f"{name}/{uid}") if job and not done else 0):
@@ -84,7 +84,7 @@ class JobController:
             return Result(reads=[question])
         if isinstance(answer, Exception) and not isinstance(answer, NotFound):
             raise answer
-        live = answer["metadata"]["uid"] if isinstance(answer, dict) and not finish_of(answer) else ""
+        live = uid_of(answer) if isinstance(answer, dict) and not finish_of(answer) else ""
         return Result([writes.without_finalizer(PODS, pod, TRACKING) for pod in lost if _owner_uid(pod) != live or not live])
 
 
@@ -103,7 +103,7 @@ class _Step:
         target = self._target()
         if target is not None:
             self._stop(target)
-        elif not self.job["metadata"].get("deletionTimestamp"):
+        elif not is_deleting(self.job):
             self._manage()
         self.intents.extend(self.count.release(self.job, target))
         self._write(target)
@@ -233,7 +233,7 @@ class _Step:
         metadata = self.job["metadata"]
         prefix = f"{metadata['name'][:52]}-" if index is None else f"{metadata['name'][:45]}-{index}-"
         pod = pods.from_template(self.spec["template"], self.job, prefix)
-        pod["metadata"]["finalizers"] = [*pod["metadata"].get("finalizers", ()), TRACKING]
+        pod["metadata"]["finalizers"] = [*finalizers_of(pod), TRACKING]
         if index is not None:
             _give_index(pod, index, metadata["name"])
         if index is not None and self.count.by_index:
@@ -243,7 +243,7 @@ class _Step:
 
     def _delete(self, doomed: Iterable[Object]) -> None:
         for pod in doomed:
-            done = PendingEvent(self.job, "Normal", "SuccessfulDelete", f"Deleted pod: {pod['metadata']['name']}")
+            done = PendingEvent(self.job, "Normal", "SuccessfulDelete", f"Deleted pod: {name_of(pod)}")
             failed = PendingEvent(self.job, "Warning", "FailedDelete", "Error deleting: {error}")
             self.intents.append(writes.delete(PODS, pod, done=done, failed=failed))
 
@@ -331,9 +331,9 @@ def _by_job(pod: Object) -> Iterable[str]:
     """Index function: tracked pods under "namespace/Job's name", and under that with the uid of their controller."""
     if not is_tracked(pod) or (not (name := job_name_of(pod)) and _owner_uid(pod)):
         return ()
-    job = f"{pod['metadata'].get('namespace', '')}/{name}"
+    job = f"{namespace_of(pod)}/{name}"
     return job, f"{job}/{_owner_uid(pod)}"
 
 
 def _owner_uid(pod: Object) -> str:
-    return next((str(r["uid"]) for r in pod["metadata"].get("ownerReferences") or () if r.get("controller")), "")
+    return next((str(r["uid"]) for r in owner_references_of(pod) if r.get("controller")), "")

@@ -9,7 +9,7 @@ from typing import Any
 from sortedcontainers import SortedList
 
 from moorings_core.base.backoff import Backoff
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, uid_of
 
 from . import job_policies, timestamps
 from .intervals import Intervals
@@ -78,14 +78,14 @@ class HeldPods:
         self.by_index[index] = pod
         self.indexes.add(index)
         if job_policies.verdict(self._job, pod).action != "Ignore":
-            self._failures.add(pod["metadata"]["uid"])
+            self._failures.add(uid_of(pod))
 
     def release(self, index: int) -> Object | None:
         """Return the pod that an index has held."""
         pod = self.by_index.pop(index, None)
         if pod is not None:
             self.indexes.discard(index)
-            self._failures.discard(pod["metadata"]["uid"])
+            self._failures.discard(uid_of(pod))
         return pod
 
     def failures_beside(self, uids: Iterable[str]) -> int:

@@ -10,7 +10,7 @@ from typing import Any
 from sortedcontainers import SortedList
 
 from moorings_core.base.scheme.selectors import LabelSelector
-from moorings_core.ports.objects import Object, condition_of, finalizers_of, is_deleting
+from moorings_core.ports.objects import Object, annotations_of, condition_of, finalizers_of, is_deleting, labels_of, name_of, uid_of
 
 from . import job_policies, pods
 from .intervals import Intervals
@@ -48,13 +48,13 @@ class JobPodCounts:
 
     def add(self, obj: Object) -> None:
         """Count a pod."""
-        name, states = obj["metadata"]["name"], list(self._states(obj))
+        name, states = name_of(obj), list(self._states(obj))
         for state in states:
             self.pods[state][name] = obj
         if "unselected" in states:
             return
         if is_tracked(obj):
-            self.tracked[obj["metadata"]["uid"]] = obj
+            self.tracked[uid_of(obj)] = obj
         self.restarts += _restarts(obj)
         if "ended" in states:
             self.ends.add((finish_time(obj), pods.phase(obj)))
@@ -64,14 +64,14 @@ class JobPodCounts:
 
     def remove(self, obj: Object) -> None:
         """Take back `add`."""
-        name, states = obj["metadata"]["name"], list(self._states(obj))
+        name, states = name_of(obj), list(self._states(obj))
         if self.by_index and "unselected" not in states and (index := index_of(obj)) is not None:
             self._release(index)
         for state in states:
             del self.pods[state][name]
         if "unselected" in states:
             return
-        self.tracked.pop(obj["metadata"]["uid"], None)
+        self.tracked.pop(uid_of(obj), None)
         self.restarts -= _restarts(obj)
         if "ended" in states:
             self.ends.remove((finish_time(obj), pods.phase(obj)))
@@ -99,7 +99,7 @@ class JobPodCounts:
         return index is not None and 0 <= index < (self._job["spec"].get("completions") or 0)
 
     def _states(self, pod: Object) -> Iterator[str]:
-        if not self._selector.matches(pod["metadata"].get("labels") or {}):
+        if not self._selector.matches(labels_of(pod)):
             yield "unselected"
             return
         if pods.is_active(pod):
@@ -125,18 +125,18 @@ class JobPodCounts:
         self._release(index)
         self.timers.stop(index)
         self.last_failed.pop(index, None)
-        last = max(self.of_index.get(index, {}).values(), key=lambda pod: (job_policies.before(pod), pod["metadata"]["name"]), default=None)
+        last = max(self.of_index.get(index, {}).values(), key=lambda pod: (job_policies.before(pod), name_of(pod)), default=None)
         if last is None or pods.phase(last) != "Failed":
             return
         self.last_failed[index] = last
         if self.has_valid_index(last) and not job_policies.has_failed_for_good(self._job, last):
             self.timers.start(index, job_policies.failures_of(self._job, last), finish_time(last))
             if is_tracked(last):
-                self.held.hold(index, self.pods["uncounted"].pop(last["metadata"]["name"]))
+                self.held.hold(index, self.pods["uncounted"].pop(name_of(last)))
 
     def _release(self, index: int) -> None:
         if (pod := self.held.release(index)) is not None:
-            self.pods["uncounted"][pod["metadata"]["name"]] = pod
+            self.pods["uncounted"][name_of(pod)] = pod
 
     def _mark(self, index: int) -> None:
         found = self.of_index.get(index, {}).values()
@@ -157,7 +157,7 @@ def is_tracked(pod: Object) -> bool:
 def index_of(pod: Object) -> int | None:
     """Return the completion index that a pod stands for, or None."""
     try:
-        return int((pod["metadata"].get("annotations") or {})[INDEX])
+        return int(annotations_of(pod)[INDEX])
     except (KeyError, ValueError):
         return None
 

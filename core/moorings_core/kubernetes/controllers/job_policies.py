@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from moorings_core.ports.objects import Object, condition_of
+from moorings_core.ports.objects import Object, annotations_of, condition_of, name_of, namespace_of, status_of
 
 from .intervals import Intervals
 
@@ -26,12 +26,12 @@ class Verdict(NamedTuple):
 
 def verdict(job: Object, pod: Object) -> Verdict:
     """Return what the first rule that matches a failed pod says."""
-    if (pod.get("status") or {}).get("phase") != "Failed":
+    if status_of(pod).get("phase") != "Failed":
         return Verdict()
     for number, rule in enumerate((job["spec"].get("podFailurePolicy") or {}).get("rules") or ()):
         action = rule["action"]
         where = f"matching {action} rule at index {number}"
-        name = f"{pod['metadata']['namespace']}/{pod['metadata']['name']}"
+        name = f"{namespace_of(pod)}/{name_of(pod)}"
         if found := _exited(rule.get("onExitCodes"), pod):
             return Verdict(action, f"Container {found[0]} for pod {name} failed with exit code {found[1]} {where}")
         if kind := _has_condition(rule.get("onPodConditions") or (), pod):
@@ -96,6 +96,6 @@ def _has_condition(patterns: Sequence[Object], pod: Object) -> str:
 
 def _number(pod: Object, annotation: str) -> int:
     try:
-        return int((pod["metadata"].get("annotations") or {}).get(annotation, 0))
+        return int(annotations_of(pod).get(annotation, 0))
     except ValueError:
         return 0

@@ -12,7 +12,7 @@ from datetime import datetime
 from itertools import chain, islice
 
 from moorings_core.client.resources import PODS
-from moorings_core.ports.objects import Object, is_deleting
+from moorings_core.ports.objects import Object, is_deleting, labels_of, name_of, owner_references_of, uid_of
 
 from . import job_policies, pods, writes
 from .framework import Intent
@@ -66,7 +66,7 @@ class JobPods:
             active = [(name, pod) for name, pod in sorted(self.counts.of_index[index].items()) if pods.is_active(pod)]
             doomed.update(active if index in self.indexes else active[1:])
         too_many = len(self.active) - len(doomed) - wanted
-        left = [pod for pod in self.active if pod["metadata"]["name"] not in doomed] if too_many > 0 else []
+        left = [pod for pod in self.active if name_of(pod) not in doomed] if too_many > 0 else []
         return [*(doomed[name] for name in sorted(doomed)), *pods.to_delete(left, left, max(too_many, 0), now)]
 
     def write(self, status: Object, target: Object | None) -> None:
@@ -96,7 +96,7 @@ class JobPods:
         tracked = self.counts.tracked
         looked_at = tracked.values() if is_deleting(job) else self._stopped(target)
         over = [tracked[uid] for uid in sorted(noted) if uid in tracked]
-        over += islice((p for p in looked_at if p["metadata"]["uid"] not in noted and self._is_free(p, job, target)), MAX_UNCOUNTED)
+        over += islice((p for p in looked_at if uid_of(p) not in noted and self._is_free(p, job, target)), MAX_UNCOUNTED)
         free = [pod for pod in over if target is not None or is_deleting(job) or not self._is_remembered(pod)]
         return [writes.without_finalizer(PODS, pod, TRACKING) for pod in free]
 
@@ -113,7 +113,7 @@ class JobPods:
             return True
         if target is not None and target["type"] == "SuccessCriteriaMet":
             return is_deleting(pod) and pods.phase(pod) != "Failed"
-        return bool(job["metadata"].get("deletionTimestamp")) and not pods.is_finished(pod) and not self.counts.is_failed(pod)
+        return is_deleting(job) and not pods.is_finished(pod) and not self.counts.is_failed(pod)
 
     def _fails(self, target: Object | None) -> Callable[[Object], bool]:
         """When the Job fails, whatever it stops has failed too; when it succeeds, what it stops has not."""
@@ -146,12 +146,12 @@ class JobPods:
     def _fresh(self, test: Callable[[Object], bool], target: Object | None = None) -> list[str]:
         """The uids of tracked pods that end so and are not noted yet."""
         noted = {*self._noted["succeeded"], *self._noted["failed"]}
-        uids = ((pod, pod["metadata"]["uid"]) for pod in self._stopped(target))
+        uids = ((pod, uid_of(pod)) for pod in self._stopped(target))
         return [uid for pod, uid in uids if uid not in noted and test(pod)]
 
     def _new_indexes(self) -> Intervals:
         failed = set(self._noted["failed"])
-        done = (p for p in self._ended if self.indexed and self._is_succeeded(p) and p["metadata"]["uid"] not in failed)
+        done = (p for p in self._ended if self.indexed and self._is_succeeded(p) and uid_of(p) not in failed)
         return Intervals(index for pod in done if (index := index_of(pod)) is not None and self.counts.has_valid_index(pod))
 
     @staticmethod
@@ -161,10 +161,10 @@ class JobPods:
 
 def job_name_of(pod: Object) -> str:
     """Return the name of the Job that a pod is or was of, or ""."""
-    for reference in pod["metadata"].get("ownerReferences") or ():
+    for reference in owner_references_of(pod):
         if reference.get("controller"):
             return str(reference["name"]) if reference.get("kind") == "Job" else ""
-    return str((pod["metadata"].get("labels") or {}).get(JOB_NAME, ""))
+    return str(labels_of(pod).get(JOB_NAME, ""))
 
 
 def parse_indexes(text: str) -> Intervals:

@@ -14,7 +14,7 @@ from moorings_core.base.component_helpers.pod_references import secrets
 from moorings_core.client.resources import CONFIG_MAPS, PODS, SECRETS, SERVICE_ACCOUNTS
 from moorings_core.ports.client import Delete, Patch
 from moorings_core.ports.errors import Conflict, NotFound
-from moorings_core.ports.objects import Object, labels_of
+from moorings_core.ports.objects import Object, annotations_of, is_deleting, labels_of, name_of, namespace_of, uid_of
 
 from . import timestamps
 from .framework import Intent, Result, View, Watch, WorkKey
@@ -50,24 +50,24 @@ class LegacyTokenCleaner:
         old = [
             secret for secret in view.all(SECRETS) if secret.get("type") == TYPE and _is_unused(secret, last) and _is_listed(secret, view)
         ]
-        mounted = {namespace: _mounted(view, namespace) for namespace in {secret["metadata"]["namespace"] for secret in old}}
-        unused = [secret for secret in old if secret["metadata"]["name"] not in mounted[secret["metadata"]["namespace"]]]
+        mounted = {namespace: _mounted(view, namespace) for namespace in {namespace_of(secret) for secret in old}}
+        unused = [secret for secret in old if name_of(secret) not in mounted[namespace_of(secret)]]
         return Result([intent for secret in unused for intent in _ended(secret, now, last)], requeue_after=EVERY.total_seconds())
 
 
 def _is_unused(secret: Object, last: datetime) -> bool:
     """Whether a Secret is older than that and its token was not used since; a day that can't be read says nothing of either."""
     created, used = timestamps.parse(secret["metadata"].get("creationTimestamp")), labels_of(secret).get(LAST_USED)
-    if secret["metadata"].get("deletionTimestamp") or created is None or created >= last:
+    if is_deleting(secret) or created is None or created >= last:
         return False
     return used is None or (_day(used) is not None and used < last.strftime(DAY))
 
 
 def _is_listed(secret: Object, view: View) -> bool:
     """Whether the Secret's account lists it, as those do that were made unasked."""
-    annotations, metadata = secret["metadata"].get("annotations") or {}, secret["metadata"]
+    annotations, metadata = annotations_of(secret), secret["metadata"]
     account = view.get(SERVICE_ACCOUNTS, annotations.get(NAME, ""), metadata["namespace"])
-    if account is None or annotations.get(UID, "") not in ("", account["metadata"]["uid"]):
+    if account is None or annotations.get(UID, "") not in ("", uid_of(account)):
         return False
     return any(reference.get("name") == metadata["name"] for reference in account.get("secrets") or ())
 
@@ -96,7 +96,7 @@ def _day(text: object) -> datetime | None:
 
 
 def _if_tracking(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-    if new is not None and new["metadata"]["name"] == TRACKING and new["metadata"].get("namespace") == "kube-system":
+    if new is not None and name_of(new) == TRACKING and new["metadata"].get("namespace") == "kube-system":
         yield SWEEP
 
 

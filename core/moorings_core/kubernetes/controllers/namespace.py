@@ -14,7 +14,7 @@ from itertools import islice
 from moorings_core.client.resources import EVENTS, NAMESPACES, PODS
 from moorings_core.ports.client import ObjectList, Update
 from moorings_core.ports.errors import MethodNotAllowed, NotFound
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, finalizers_of, is_deleting, name_of, namespace_of
 
 from . import conditions, timestamps, writes
 from .controller_ref import own_key
@@ -42,14 +42,14 @@ class _Remaining:
 
     def add(self, obj: Object) -> None:
         self.count += 1
-        self.finalizers.update(obj["metadata"].get("finalizers") or ())
-        if not obj["metadata"].get("deletionTimestamp"):
-            self.undeleted[obj["metadata"]["name"]] = obj
+        self.finalizers.update(finalizers_of(obj))
+        if not is_deleting(obj):
+            self.undeleted[name_of(obj)] = obj
 
     def remove(self, obj: Object) -> None:
         self.count -= 1
-        self.finalizers.subtract(obj["metadata"].get("finalizers") or ())
-        self.undeleted.pop(obj["metadata"]["name"], None)
+        self.finalizers.subtract(finalizers_of(obj))
+        self.undeleted.pop(name_of(obj), None)
 
 
 Content = Mapping[Resource, _Remaining]
@@ -79,7 +79,7 @@ class NamespaceController:
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Delete the remaining objects; if there are none, remove the namespace's finalizer."""
         namespace = view.get(NAMESPACES, key[1])
-        if namespace is None or not namespace["metadata"].get("deletionTimestamp"):
+        if namespace is None or not is_deleting(namespace):
             return Result()
         if FINALIZER not in (namespace["spec"].get("finalizers") or ()):
             return Result()
@@ -139,9 +139,9 @@ def _status(namespace: Object, left: Content, errors: Sequence[str], now: dateti
 
 def _home(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     """A change matters only in a namespace that is being emptied."""
-    name = (new or old or {})["metadata"].get("namespace", "")
+    name = namespace_of(new or old or {})
     return (("", name),) if view.count(NAMESPACES, "terminating", name) else ()
 
 
 def _if_terminating(namespace: Object) -> Iterable[str]:
-    return (namespace["metadata"]["name"],) if namespace["metadata"].get("deletionTimestamp") else ()
+    return (name_of(namespace),) if is_deleting(namespace) else ()

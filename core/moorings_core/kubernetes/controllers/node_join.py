@@ -16,7 +16,7 @@ from moorings_core.client.resources import CERTIFICATE_SIGNING_REQUESTS, ENDPOIN
 from moorings_core.ports.client import Delete, Update
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import Conflict, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, labels_of, name_of, resource_version_of, status_of
 
 from . import timestamps
 from .certificate_decisions import grant, is_over, refuse
@@ -50,7 +50,7 @@ class NodeJoin:
         secret = cached if cached is not None and _is_join_token(cached) else None
         end = join_token.expiration(secret) if secret else None
         if secret is not None and end is not None and end <= now:
-            version = secret["metadata"]["resourceVersion"]
+            version = resource_version_of(secret)
             return Result([Intent(Delete(SECRETS, join_token.NAMESPACE, name, version=version), ignored_errors=(Conflict, NotFound))])
         waiting = view.by_index(CERTIFICATE_SIGNING_REQUESTS, BY_TOKEN, key[1])
         if waiting and cached is None:
@@ -66,7 +66,7 @@ class NodeJoin:
         try:
             if secret is None or "deletionTimestamp" in secret["metadata"]:
                 raise ValueError("it was not created with an existing join token: run `moorings token create`")
-            asked, annotations = join_request.read(request), secret["metadata"].get("annotations") or {}
+            asked, annotations = join_request.read(request), annotations_of(secret)
             used_by = annotations.get(join_token.USED_BY)
             if used_by is None:
                 self._check(asked, annotations.get(join_token.NODE, ""), view)
@@ -98,19 +98,19 @@ class NodeJoin:
         is_mapped = isinstance(address, ipaddress.IPv6Address) and address.ipv4_mapped is not None
         if is_mapped or address.is_loopback or address.is_unspecified or any(address in each for each in self._ranges):
             return "no address of a node"
-        others = {each["metadata"]["name"] for each in view.by_index(NODES, BY_ADDRESS, str(address))} - {node}
+        others = {name_of(each) for each in view.by_index(NODES, BY_ADDRESS, str(address))} - {node}
         return f"the address of the node {min(others)}" if others else ""
 
 
 def _take(secret: Object, asked: JoinRequest, now: datetime) -> Intent:
-    annotations = (secret["metadata"].get("annotations") or {}) | {join_token.USED_BY: f"{asked.node} {asked.digest}"}
+    annotations = {**annotations_of(secret), join_token.USED_BY: f"{asked.node} {asked.digest}"}
     data = (secret.get("data") or {}) | {"expiration": join_token.encoded(timestamps.stamp(now + FETCH))}
     taken = secret | {"metadata": secret["metadata"] | {"annotations": annotations}, "data": data}
     return Intent(Update(SECRETS, taken), ignored_errors=(Conflict, NotFound))
 
 
 def _is_join_token(secret: Object) -> bool:
-    return secret.get("type") == join_token.TYPE and join_token.LABEL in (secret["metadata"].get("labels") or {})
+    return secret.get("type") == join_token.TYPE and join_token.LABEL in labels_of(secret)
 
 
 def _token_of(request: Object) -> list[str]:
@@ -127,11 +127,11 @@ def _of_request(view: View, old: Object | None, new: Object | None) -> Iterable[
 
 def _of_secret(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     secret = new or old
-    return [("", secret["metadata"]["name"].removeprefix(join_token.PREFIX))] if secret and _is_join_token(secret) else []
+    return [("", name_of(secret).removeprefix(join_token.PREFIX))] if secret and _is_join_token(secret) else []
 
 
 def _addresses(node: Object) -> list[str]:
-    return [address["address"] for address in (node.get("status") or {}).get("addresses") or ()]
+    return [address["address"] for address in status_of(node).get("addresses") or ()]
 
 
 def _nothing(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:

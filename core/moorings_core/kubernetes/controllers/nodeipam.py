@@ -16,7 +16,7 @@ from moorings_core.client.resources import NODES
 from moorings_core.ports.client import Patch
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Key, Object, is_deleting
+from moorings_core.ports.objects import Key, Object, is_deleting, name_of
 
 from . import timestamps
 from .framework import Intent, PendingEvent, Result, View, Watch, WorkKey
@@ -96,8 +96,8 @@ class _Allocations:
     def _count(self, node: Object, change: Callable[[Range], None], *, is_waiting: bool) -> None:
         for cidr in _cidrs(node):
             change(ipaddress.ip_network(cidr, strict=False))
-        self.nodes.put((timestamps.created(node), node["metadata"]["name"]), ("waiting",) if is_waiting else ())
-        (self.unreported.add if is_waiting else self.unreported.discard)(node["metadata"]["name"])
+        self.nodes.put((timestamps.created(node), name_of(node)), ("waiting",) if is_waiting else ())
+        (self.unreported.add if is_waiting else self.unreported.discard)(name_of(node))
 
     def _take(self, cidr: Range) -> None:
         self._holders[cidr.version, cidr.prefixlen][cidr] += 1
@@ -128,7 +128,7 @@ def _span(cidr: Range) -> tuple[int, int]:
 
 
 def _refusal(node: Object) -> PendingEvent:
-    return PendingEvent(node, "Warning", "CIDRNotAvailable", f"Node {node['metadata']['name']}: no pod CIDR is free")
+    return PendingEvent(node, "Warning", "CIDRNotAvailable", f"Node {name_of(node)}: no pod CIDR is free")
 
 
 def _give(node: Object, cidrs: Sequence[str]) -> Intent:

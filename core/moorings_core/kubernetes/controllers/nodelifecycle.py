@@ -17,7 +17,7 @@ from moorings_core.client.resources import LEASES, NODES, PODS
 from moorings_core.ports.client import Update
 from moorings_core.ports.cluster import Timing
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object, condition_of
+from moorings_core.ports.objects import Object, condition_of, labels_of, name_of
 from moorings_core.ports.simulation import is_simulated
 
 from . import conditions, pods, timestamps, writes
@@ -78,7 +78,7 @@ class NodeLifecycleController:
         return replace(result, events=[*result.events, _about(node, "RegisteredNode", f"Registered Node {name} in Controller")])
 
     def _judge(self, node: Object, view: View, now: datetime) -> Result:
-        key = ("", node["metadata"]["name"])
+        key = ("", name_of(node))
         fresh_for = self._grace_of(node, view) - self._silence(node, view, now)
         if fresh_for <= 0 and (status := _unknown(node, now)) != node.get("status", {}):
             said = f"Node {key[1]} status is now: NodeNotReady"
@@ -95,7 +95,7 @@ class NodeLifecycleController:
 
     def _grace_of(self, node: Object, view: View) -> float:
         """Simulated nodes renew more slowly than a lab with short timers asks: their leases say how slowly, up to the usual time."""
-        lease = view.get(LEASES, node["metadata"]["name"], LEASE_NAMESPACE)
+        lease = view.get(LEASES, name_of(node), LEASE_NAMESPACE)
         asked = (lease.get("spec", {}).get("leaseDurationSeconds") or 0) if lease else USUAL_GRACE if is_simulated(node) else 0
         return max(self._grace, min(asked, USUAL_GRACE))
 
@@ -105,7 +105,7 @@ class NodeLifecycleController:
 
     def _silence(self, node: Object, view: View, now: datetime) -> float:
         """Return the seconds since the last heartbeat that was seen."""
-        name = node["metadata"]["name"]
+        name = name_of(node)
         lease = view.get(LEASES, name, LEASE_NAMESPACE)
         beat = (condition_of(node, "Ready") or {}).get("lastHeartbeatTime")
         sign = (node["metadata"].get("uid"), (lease or {}).get("spec", {}).get("renewTime"), beat)
@@ -180,7 +180,7 @@ class NodeLifecycleController:
 
 
 def _about(node: Object, reason: str, text: str) -> PendingEvent:
-    return PendingEvent(node, "Normal", reason, f"Node {node['metadata']['name']} event: {text}")
+    return PendingEvent(node, "Normal", reason, f"Node {name_of(node)} event: {text}")
 
 
 def by_node(pod: Object) -> Iterable[str]:
@@ -193,7 +193,7 @@ def _ready(node: Object) -> str:
 
 
 def _zone(node: Object) -> str:
-    zone = str((node["metadata"].get("labels") or {}).get(ZONE, ""))
+    zone = str(labels_of(node).get(ZONE, ""))
     return f"simulated {zone}" if is_simulated(node) else zone
 
 
@@ -226,7 +226,7 @@ def _condition_taints(node: Object) -> list[tuple[str, str]]:
 def _node_of_lease(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     lease = new if new is not None else old
     if lease is not None and lease["metadata"].get("namespace") == LEASE_NAMESPACE:
-        yield ("", lease["metadata"]["name"])
+        yield ("", name_of(lease))
 
 
 def _node_of_ready_pod(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
@@ -234,7 +234,7 @@ def _node_of_ready_pod(view: View, old: Object | None, new: Object | None) -> It
     if new is None or not pods.is_ready(new):
         return ()
     node = view.get(NODES, pods.node_of(new))
-    return [("", node["metadata"]["name"])] if node is not None and _ready(node) != "True" else ()
+    return [("", name_of(node))] if node is not None and _ready(node) != "True" else ()
 
 
 def _by_health(node: Object) -> Iterable[str]:

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator
 
 from moorings_core.client.resources import PODS
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, labels_of
 
 from .controller_history import HASH
 from .controller_ref import ClaimedObjects, ControllerRefManager, dependents_key, selector_of
@@ -45,12 +45,12 @@ class OwnedPods:
                 yield before, after
 
     def _selects(self, pod: Object) -> bool:
-        return self._manager.belongs(self._owner, pod) and self._selector.matches(pod["metadata"].get("labels") or {})
+        return self._manager.belongs(self._owner, pod) and self._selector.matches(labels_of(pod))
 
 
 def revision_of(pod: Object) -> str:
     """Return the label that names a pod's revision, or ""."""
-    return str((pod["metadata"].get("labels") or {}).get(HASH, ""))
+    return str(labels_of(pod).get(HASH, ""))
 
 
 def adoption(adopted: ClaimedObjects) -> Result | None:

@@ -15,7 +15,7 @@ from sortedcontainers import SortedDict
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.ports.cluster import Timing
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object, is_deleting, key_of
+from moorings_core.ports.objects import Object, is_deleting, key_of, name_of
 
 from . import conditions, pods, timestamps, writes
 from .framework import Intent, LiveRead, Result, View, Watch, WorkKey
@@ -105,7 +105,7 @@ def _collect(garbage: Iterable[Object], reason: str, now: datetime) -> Result:
 
 def _garbage(pod: Object) -> Iterable[str]:
     """Index function "garbage"."""
-    if not pod["metadata"].get("deletionTimestamp"):
+    if not is_deleting(pod):
         return (FINISHED,) if pods.is_finished(pod) else ()
     held = pods.is_finished(pod) and pod["metadata"].get("deletionGracePeriodSeconds") == 0
     return () if held or pod["spec"].get("nodeName") else (UNSCHEDULED,)
@@ -118,7 +118,7 @@ def _is_out_of_service(node: Object) -> bool:
 
 def _of_node(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     node = new or old
-    return [("", "node", node["metadata"]["name"])] if node and (old is None or new is None or _is_out_of_service(new)) else ()
+    return [("", "node", name_of(node))] if node and (old is None or new is None or _is_out_of_service(new)) else ()
 
 
 def _of_pod(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:

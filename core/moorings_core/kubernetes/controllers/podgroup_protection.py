@@ -10,7 +10,7 @@ from datetime import datetime
 
 from moorings_core.base.component_helpers.pod_group import PROTECTION, pod_group_name
 from moorings_core.client.resources import POD_GROUPS, PODS
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, finalizers_of, is_deleting, namespace_of, status_of
 
 from . import writes
 from .controller_ref import own_key
@@ -31,8 +31,8 @@ class PodGroupProtection:
         found = view.get(POD_GROUPS, key[1], key[0])
         if found is None:
             return Result()
-        held = PROTECTION in (found["metadata"].get("finalizers") or ())
-        if not found["metadata"].get("deletionTimestamp"):
+        held = PROTECTION in finalizers_of(found)
+        if not is_deleting(found):
             return Result([] if held else [writes.with_finalizer(POD_GROUPS, found, PROTECTION)])
         is_free = held and not view.by_index(PODS, "podGroup", f"{key[0]}/{key[1]}")
         return Result([writes.without_finalizer(POD_GROUPS, found, PROTECTION)] if is_free else [])
@@ -40,13 +40,13 @@ class PodGroupProtection:
 
 def _used(pod: Object) -> Sequence[str]:
     name = pod_group_name(pod)
-    if not name or (pod.get("status") or {}).get("phase") in ("Succeeded", "Failed"):
+    if not name or status_of(pod).get("phase") in ("Succeeded", "Failed"):
         return ()
-    return (f"{pod['metadata']['namespace']}/{name}",)
+    return (f"{namespace_of(pod)}/{name}",)
 
 
 def _left(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     """A pod matters by ceasing to use a group."""
     if old is not None and (before := _used(old)) and (new is None or _used(new) != before):
-        return [(old["metadata"]["namespace"], pod_group_name(old))]
+        return [(namespace_of(old), pod_group_name(old))]
     return ()

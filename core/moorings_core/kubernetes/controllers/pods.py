@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from datetime import datetime
 
 from moorings_core.base.component_helpers.conditions import is_ready as is_ready
-from moorings_core.ports.objects import Object, condition_of, is_deleting
+from moorings_core.ports.objects import Object, annotations_of, condition_of, is_deleting, namespace_of
 
 from . import timestamps
 from .controller_ref import reference_to
@@ -63,7 +63,7 @@ def from_template(template: Object, owner: Object, prefix: str) -> Object:
     metadata = template.get("metadata") or {}
     made: Object = {
         "generateName": prefix,
-        "namespace": owner["metadata"]["namespace"],
+        "namespace": namespace_of(owner),
         "labels": dict(metadata.get("labels") or {}),
         "ownerReferences": [reference_to(owner)],
     }
@@ -107,6 +107,6 @@ def _magnitude(seconds: float) -> int:
 
 def _deletion_cost(pod: Object) -> int:
     try:
-        return int((pod["metadata"].get("annotations") or {}).get(DELETION_COST, 0))
+        return int(annotations_of(pod).get(DELETION_COST, 0))
     except ValueError:
         return 0

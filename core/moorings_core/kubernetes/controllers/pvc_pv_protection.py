@@ -10,7 +10,7 @@ from datetime import datetime
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
 from moorings_core.ports.client import ObjectList
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, finalizers_of, is_deleting, key_of, name_of, namespace_of, status_of
 
 from . import conditions, pods, timestamps, writes
 from .controller_ref import own_key
@@ -38,8 +38,8 @@ class ClaimProtection:
         claim = view.get(PERSISTENT_VOLUME_CLAIMS, key[1], key[0])
         if claim is None:
             return Result()
-        held = CLAIM in (claim["metadata"].get("finalizers") or ())
-        if not claim["metadata"].get("deletionTimestamp"):
+        held = CLAIM in finalizers_of(claim)
+        if not is_deleting(claim):
             return Result(_told(claim, view, now) if held else [writes.with_finalizer(PERSISTENT_VOLUME_CLAIMS, claim, CLAIM)])
         if not held or any(_uses(pod) for pod in view.by_index(PODS, "claim", "/".join(key))):
             return Result()
@@ -68,8 +68,8 @@ class VolumeProtection:
         volume = view.get(PERSISTENT_VOLUMES, key[1])
         if volume is None:
             return Result()
-        held = VOLUME in (volume["metadata"].get("finalizers") or ())
-        if not volume["metadata"].get("deletionTimestamp"):
+        held = VOLUME in finalizers_of(volume)
+        if not is_deleting(volume):
             return Result([] if held else [writes.with_finalizer(PERSISTENT_VOLUMES, volume, VOLUME)])
         bound = volume.get("status", {}).get("phase") == "Bound"
         return Result([writes.without_finalizer(PERSISTENT_VOLUMES, volume, VOLUME)] if held and not bound else [])
@@ -77,7 +77,7 @@ class VolumeProtection:
 
 def _told(claim: Object, view: View, now: datetime) -> list[Intent]:
     """Let a claim say whether pods refer to it; while it is being bound its status is the binder's."""
-    status = claim.get("status") or {}
+    status = status_of(claim)
     if status.get("phase") != "Bound":
         return []
     unused = not any(map(_refers, view.by_index(PODS, "claim", "/".join(key_of(claim)))))
@@ -100,12 +100,12 @@ def _uses(pod: Object) -> bool:
 
 
 def _claim_names(pod: Object) -> Sequence[str]:
-    namespace, found = pod["metadata"].get("namespace", ""), []
+    namespace, found = namespace_of(pod), []
     for volume in pod["spec"].get("volumes") or ():
         if claim := volume.get("persistentVolumeClaim"):
             found.append(f"{namespace}/{claim['claimName']}")
         elif "ephemeral" in volume:
-            found.append(f"{namespace}/{pod['metadata']['name']}-{volume['name']}")
+            found.append(f"{namespace}/{name_of(pod)}-{volume['name']}")
     return found
 
 
@@ -113,7 +113,7 @@ def _claims(view: View, old: Object | None, new: Object | None) -> Iterable[Work
     """A pod matters by coming to refer to a claim, and by ceasing to use it."""
     pod = new or old
     assert pod is not None
-    if not view.count(PERSISTENT_VOLUME_CLAIMS, "namespace", pod["metadata"].get("namespace", "")):
+    if not view.count(PERSISTENT_VOLUME_CLAIMS, "namespace", namespace_of(pod)):
         return
     has_ceased = old is not None and (new is None or not _uses(new))
     if not has_ceased and _refers(old) == _refers(new):
@@ -121,5 +121,5 @@ def _claims(view: View, old: Object | None, new: Object | None) -> Iterable[Work
     for name in _claim_names(pod):
         namespace, _, claim = name.partition("/")
         found = view.get(PERSISTENT_VOLUME_CLAIMS, claim, namespace)
-        if found is not None and (has_ceased or not found["metadata"].get("deletionTimestamp")):
+        if found is not None and (has_ceased or not is_deleting(found)):
             yield key_of(found)

@@ -11,7 +11,7 @@ from typing import Any
 from sortedcontainers import SortedList
 
 from moorings_core.base.scheme.selectors import LabelSelector
-from moorings_core.ports.objects import Key, Object, condition_of, is_deleting, key_of
+from moorings_core.ports.objects import Key, Object, condition_of, is_deleting, key_of, labels_of
 
 from . import pods, timestamps
 
@@ -49,7 +49,7 @@ class ReplicaCounts:
         return self._min_ready - max(now.timestamp() - float(self._ready_since[available]), 0)
 
     def _count(self, pod: Object, step: int) -> bool:
-        labels = pod["metadata"].get("labels") or {}
+        labels = labels_of(pod)
         full = self._labels <= labels.items()
         if not (full and self._implied) and not self._selector.matches(labels):
             return False

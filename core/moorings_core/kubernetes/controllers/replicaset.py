@@ -11,7 +11,7 @@ from itertools import islice
 
 from moorings_core.client.resources import PODS, REPLICA_SETS, REPLICATION_CONTROLLERS
 from moorings_core.ports.client import Create
-from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.ports.objects import Key, Object, Resource, is_deleting, key_of, name_of, uid_of
 
 from . import conditions, pods, timestamps, writes
 from .controller_ref import ControllerRefManager, by_controller, controller_of, dependents_key, own_key, selector_of
@@ -52,7 +52,7 @@ class ReplicaSetController:
         criteria = (selector_of(owner), labels, owner["spec"].get("minReadySeconds", 0))
         own = view.summary(PODS, "controller", dependents_key(owner), ReplicaCounts, *criteria)
         counts = (own, summarize(adopted.owned, ReplicaCounts, *criteria))
-        missing = 0 if owner["metadata"].get("deletionTimestamp") else _replicas(owner) - sum(each.active for each in counts)
+        missing = 0 if is_deleting(owner) else _replicas(owner) - sum(each.active for each in counts)
         doomed = self._doomed(owner, min(-missing, BURST), adopted.owned, own.unselected, view, now) if missing < 0 else ()
         changes = [*self._create(owner, missing, view), *(self._delete(owner, pod) for pod in doomed)]
         status = writes.status(self._resource, owner, self._status(owner, counts, view, now))
@@ -65,14 +65,14 @@ class ReplicaSetController:
     def _create(owner: Object, missing: int, view: View) -> list[Intent]:
         if missing <= 0:
             return []
-        pod = pods.from_template(owner["spec"]["template"], owner, f"{owner['metadata']['name']}-")
+        pod = pods.from_template(owner["spec"]["template"], owner, f"{name_of(owner)}-")
         done = PendingEvent(owner, "Normal", "SuccessfulCreate", "Created pod: {name}")
         intent = Intent(Create(PODS, pod), done, PendingEvent(owner, "Warning", "FailedCreate", "Error creating: {error}"))
         return [intent] * min(missing, 1 if view.errors else BURST)  # what was refused is tried by one, not by hundreds
 
     @staticmethod
     def _delete(owner: Object, pod: Object) -> Intent:
-        done = PendingEvent(owner, "Normal", "SuccessfulDelete", f"Deleted pod: {pod['metadata']['name']}")
+        done = PendingEvent(owner, "Normal", "SuccessfulDelete", f"Deleted pod: {name_of(pod)}")
         return writes.delete(PODS, pod, done=done, failed=PendingEvent(owner, "Warning", "FailedDelete", "Error deleting: {error}"))
 
     def _doomed(
@@ -81,8 +81,8 @@ class ReplicaSetController:
         """Return the pods to delete. Those of the other revisions of a Deployment crowd nodes as ours do."""
         reference = controller_of(owner)
         siblings = view.by_index(self._resource, "controller", by_controller(owner)[0]) if reference else (owner,)
-        orders = {each["metadata"]["uid"]: view.summary(PODS, "controller", dependents_key(each), DeletionOrder) for each in siblings}
-        first = islice((pod for pod in orders[owner["metadata"]["uid"]] if key_of(pod) not in released), max(count, CANDIDATES))
+        orders = {uid_of(each): view.summary(PODS, "controller", dependents_key(each), DeletionOrder) for each in siblings}
+        first = islice((pod for pod in orders[uid_of(owner)] if key_of(pod) not in released), max(count, CANDIDATES))
         candidates = [*first, *filter(pods.is_active, adopted)]
         return pods.in_deletion_order(candidates, lambda node: sum(order.on_node[node] for order in orders.values()), now)[:count]
 

@@ -18,7 +18,7 @@ from moorings_core.base.component_helpers.resource_lists import ZERO, ResourceLi
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PODS, RESOURCE_QUOTAS
 from moorings_core.ports.client import ObjectList
 from moorings_core.ports.errors import ApiError, MethodNotAllowed, NotFound
-from moorings_core.ports.objects import Object, Resource, is_deleting, key_of
+from moorings_core.ports.objects import Object, Resource, is_deleting, key_of, namespace_of, resource_version_of, status_of, uid_of
 
 from . import writes
 from .framework import Answer, LiveRead, Result, View, Watch, WorkKey
@@ -59,11 +59,11 @@ class QuotaController:
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Count for one quota."""
         stored = view.get(RESOURCE_QUOTAS, key[1], key[0])
-        if stored is None or stored["metadata"].get("deletionTimestamp"):
+        if stored is None or is_deleting(stored):
             self._books.pop(key, None)
             return Result()
         kinds = {kind: self._resources[kind] for kind in quota_evaluators.kinds_of_quota(stored["spec"].get("hard") or {}, self._resources)}
-        basis = (stored["metadata"]["uid"], stored["spec"], kinds)
+        basis = (uid_of(stored), stored["spec"], kinds)
         if key not in self._books or self._books[key].basis != basis:
             self._books[key] = Books(basis)
         return _Step(stored, kinds, self._books[key], view, now.timestamp()).result()
@@ -92,7 +92,7 @@ class _Step:
         if not isinstance(live, dict) or any(question not in self._view.answers for question in questions.values()):
             return Result(reads=[self._itself, *questions.values()])
         lists = {kind: found for kind, question in questions.items() if (found := _listed(self._view.answers[question])) is not None}
-        if any(int(each.version) < int(live["metadata"]["resourceVersion"]) for each in lists.values()):
+        if any(int(each.version) < int(resource_version_of(live)) for each in lists.values()):
             return Result(requeue_after=SOON)
         self._open_accounts(live, lists)
         return self._write(live)
@@ -143,7 +143,7 @@ class _Step:
 
 
 def _is_same(live: Answer, stored: Object) -> bool:
-    return isinstance(live, dict) and live["metadata"]["uid"] == stored["metadata"]["uid"] and live["spec"] == stored["spec"]
+    return isinstance(live, dict) and uid_of(live) == uid_of(stored) and live["spec"] == stored["spec"]
 
 
 def _listed(answer: Answer) -> ObjectList | None:
@@ -159,7 +159,7 @@ def _values(resources: ResourceList) -> dict[str, Fraction]:
 
 def _status(stored: Object, counted: ResourceList) -> Object:
     hard = stored["spec"].get("hard") or {}
-    before = (stored.get("status") or {}).get("used") or {}
+    before = status_of(stored).get("used") or {}
     known = {name: value for name, value in parse_resources(before).items() if name in hard}
     used = known | {name: value for name, value in counted.items() if name in hard}
     if _values(used) == _values(parse_resources(before)):
@@ -177,7 +177,7 @@ def _quotas(view: View, old: Object | None, new: Object | None) -> Iterable[Work
 
 def _given_back(resource: Resource) -> Callable[[View, Object | None, Object | None], Iterable[WorkKey]]:
     def keys(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-        if old is None or not view.count(RESOURCE_QUOTAS, "namespace", old["metadata"].get("namespace", "")):
+        if old is None or not view.count(RESOURCE_QUOTAS, "namespace", namespace_of(old)):
             return ()
         return _interested(view, resource, old) if new is None or _takes_less(resource, old, new) else ()
 
@@ -186,7 +186,7 @@ def _given_back(resource: Resource) -> Callable[[View, Object | None, Object | N
 
 def _interested(view: View, resource: Resource, obj: Object) -> Iterable[WorkKey]:
     kind = (resource.group, resource.plural)
-    for stored in view.within(RESOURCE_QUOTAS, obj["metadata"].get("namespace", "")):
+    for stored in view.within(RESOURCE_QUOTAS, namespace_of(obj)):
         if quota_evaluators.matching_resources(kind, stored["spec"].get("hard") or {}):
             yield key_of(stored)
 

@@ -13,7 +13,7 @@ from moorings_core.base.component_helpers import quota_evaluators
 from moorings_core.base.component_helpers.resource_lists import ZERO, ResourceList, parse_resources
 from moorings_core.client.resources import RESOURCE_QUOTAS
 from moorings_core.ports.errors import ApiError, Conflict
-from moorings_core.ports.objects import Object, Resource, key_of
+from moorings_core.ports.objects import Object, Resource, key_of, namespace_of, status_of
 
 from .framework import View
 from .resourcequota_listing import Listing
@@ -94,7 +94,7 @@ class Books:
 def scopes_in_namespace(quota: Object, view: View) -> list[Object]:
     """Return the distinct scopes of a quota and its neighbours, which share their summaries."""
     scopes: list[Object] = []
-    for each in sorted([quota, *view.within(RESOURCE_QUOTAS, quota["metadata"]["namespace"])], key=key_of):
+    for each in sorted([quota, *view.within(RESOURCE_QUOTAS, namespace_of(quota))], key=key_of):
         scopes += [scopes_of(each)] if scopes_of(each) not in scopes else []
     return scopes
 
@@ -111,4 +111,4 @@ def cached_usages(
 
 def used_of(quota: Object) -> ResourceList:
     """Return status.used."""
-    return parse_resources((quota.get("status") or {}).get("used"))
+    return parse_resources(status_of(quota).get("used"))

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from moorings_core.base.component_helpers.resource_lists import ResourceList, add_resources
 from moorings_core.ports.client import ObjectList
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, resource_version_of
 
 from .resourcequota_usage import Usage, less, uid_of
 
@@ -64,4 +64,4 @@ class Listing:
 
 
 def _version(obj: Object) -> int:
-    return int(obj["metadata"]["resourceVersion"])
+    return int(resource_version_of(obj))

@@ -8,7 +8,8 @@ from weakref import WeakSet
 
 from moorings_core.base.component_helpers import quota_evaluators
 from moorings_core.base.component_helpers.resource_lists import ZERO, ResourceList, add_resources
-from moorings_core.ports.objects import Key, Object, is_deleting
+from moorings_core.ports import objects
+from moorings_core.ports.objects import Key, Object, is_deleting, status_of
 
 from . import pods
 from .framework.ledgers import ChangeSummary
@@ -105,7 +106,7 @@ def less(left: ResourceList, right: ResourceList) -> ResourceList:
 
 def uid_of(obj: Object | None) -> str:
     """Return the uid, "" for no object."""
-    return "" if obj is None else str(obj["metadata"]["uid"])
+    return "" if obj is None else str(objects.uid_of(obj))
 
 
 def scopes_of(quota: Object) -> Object:
@@ -115,7 +116,7 @@ def scopes_of(quota: Object) -> Object:
 
 def pod_facts(pod: Object) -> object:
     """Return what can change in a pod and decides its usage; what containers hold counts while they are resized."""
-    spec, status = pod["spec"], pod.get("status") or {}
+    spec, status = pod["spec"], status_of(pod)
     asked = [each.get("resources") for field in ("containers", "initContainers") for each in spec.get(field) or ()]
     states = (status, *(status.get("containerStatuses") or ()), *(status.get("initContainerStatuses") or ()))
     held = [(each.get("resources"), each.get("allocatedResources")) for each in states]

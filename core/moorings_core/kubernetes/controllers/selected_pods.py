@@ -8,7 +8,7 @@ from typing import Any
 from moorings_core.base.scheme.label_index import ByLabel, BySelector
 from moorings_core.base.scheme.selectors import LabelSelector
 from moorings_core.client.resources import PODS
-from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.ports.objects import Key, Object, Resource, labels_of, name_of
 
 from .framework import View, summarize
 from .framework.summaries import S
@@ -26,14 +26,14 @@ class _Selections:
     def add(self, obj: Object) -> None:
         self._by_label.add(obj)
         if not obj["metadata"].get("labels"):
-            self._unlabelled[obj["metadata"]["name"]] = obj
-        for name in self._selectors.selecting(obj["metadata"].get("labels") or {}):
+            self._unlabelled[name_of(obj)] = obj
+        for name in self._selectors.selecting(labels_of(obj)):
             self._entries[name]["summary"].add(obj)
 
     def remove(self, obj: Object) -> None:
         self._by_label.remove(obj)
-        self._unlabelled.pop(obj["metadata"]["name"], None)
-        for name in self._selectors.selecting(obj["metadata"].get("labels") or {}):
+        self._unlabelled.pop(name_of(obj), None)
+        for name in self._selectors.selecting(labels_of(obj)):
             self._entries[name]["summary"].remove(obj)
 
     def selected(self, selector: LabelSelector, view: View) -> list[Object]:

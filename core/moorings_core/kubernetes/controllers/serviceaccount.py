@@ -8,7 +8,7 @@ from datetime import datetime
 from moorings_core.client.resources import CONFIG_MAPS, NAMESPACES, SERVICE_ACCOUNTS
 from moorings_core.ports.client import Create, Update
 from moorings_core.ports.errors import AlreadyExists, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, is_deleting, name_of, namespace_of
 
 from .framework import Intent, Result, View, Watch, WorkKey
 
@@ -62,11 +62,11 @@ class RootCaPublisher:
 
 def _is_active(view: View, name: str) -> bool:
     namespace = view.get(NAMESPACES, name)
-    return namespace is not None and not namespace["metadata"].get("deletionTimestamp")
+    return namespace is not None and not is_deleting(namespace)
 
 
 def _namespace(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-    return [("", new["metadata"]["name"])] if new is not None and old is None else []
+    return [("", name_of(new))] if new is not None and old is None else []
 
 
 class _if_lost:
@@ -77,5 +77,5 @@ class _if_lost:
 
     def __call__(self, view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
         obj = new if new is not None else old
-        if obj is not None and obj["metadata"]["name"] == self._name and old is not None:
-            yield ("", obj["metadata"]["namespace"])
+        if obj is not None and name_of(obj) == self._name and old is not None:
+            yield ("", namespace_of(obj))

@@ -12,7 +12,7 @@ from datetime import datetime
 from moorings_core.client.resources import IP_ADDRESSES, SERVICE_CIDRS, SERVICES
 from moorings_core.ports.client import Create, Update
 from moorings_core.ports.errors import AlreadyExists, NotFound
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, is_deleting, key_of, labels_of, name_of, status_of
 
 from . import conditions, timestamps, writes
 from .controller_ref import own_key
@@ -83,7 +83,7 @@ class IpAddressController:
             first = min(owners, key=_age, default=None)
             return Result([Intent(Create(IP_ADDRESSES, _record(key[1], first)), ignored_errors=(AlreadyExists,))] if first else [])
         parent = record["spec"].get("parentRef") or {}
-        ours = (record["metadata"].get("labels") or {}).get(MANAGED_BY) == MANAGER and parent.get("resource") == "services"
+        ours = labels_of(record).get(MANAGED_BY) == MANAGER and parent.get("resource") == "services"
         if not ours or any((*key_of(o),) == (parent.get("namespace"), parent.get("name")) for o in owners):
             return Result()
         question = LiveRead(SERVICES, str(parent.get("namespace")), str(parent.get("name")))
@@ -99,7 +99,7 @@ class IpAddressController:
 
 def _say(cidr: Object, status: str, reason: str, message: str, now: datetime) -> list[Intent]:
     condition = {"type": READY, "status": status, "reason": reason, "message": message, "lastTransitionTime": timestamps.stamp(now)}
-    old = cidr.get("status") or {}
+    old = status_of(cidr)
     new = {**old, "conditions": conditions.put(old.get("conditions") or [], condition)}
     return writes.status(SERVICE_CIDRS, cidr, new)
 
@@ -111,13 +111,13 @@ def _grows(have: Sequence[str], configured: Sequence[str]) -> bool:
 
 def _is_needed(cidr: Object, view: View) -> bool:
     """Whether an address in use would be in no other range."""
-    others = [_networks(other) for other in view.all(SERVICE_CIDRS) if other["metadata"]["name"] != cidr["metadata"]["name"]]
+    others = [_networks(other) for other in view.all(SERVICE_CIDRS) if name_of(other) != name_of(cidr)]
     known = [network for networks in others for network in networks]
     if all(any(_within(mine, network) for network in known) for mine in _networks(cidr)):
         return False
     for record in view.all(IP_ADDRESSES):
-        if (record["metadata"].get("labels") or {}).get(MANAGED_BY) == MANAGER:
-            address = ipaddress.ip_address(record["metadata"]["name"])
+        if labels_of(record).get(MANAGED_BY) == MANAGER:
+            address = ipaddress.ip_address(name_of(record))
             if any(address in n for n in _networks(cidr)) and not any(address in n for n in known):
                 return True
     return False
@@ -149,7 +149,7 @@ def _ranges_of(view: View, old: Object | None, new: Object | None) -> Iterable[W
     if old is not None and new is not None:
         return
     for cidr in view.all(SERVICE_CIDRS):
-        if cidr["metadata"].get("deletionTimestamp"):
+        if is_deleting(cidr):
             yield key_of(cidr)
 
 

@@ -13,7 +13,7 @@ from itertools import chain, groupby, islice
 from moorings_core.client.resources import CONTROLLER_REVISIONS, PERSISTENT_VOLUME_CLAIMS, PODS, STATEFUL_SETS
 from moorings_core.ports.client import Create, Patch
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object, is_deleting
+from moorings_core.ports.objects import Object, is_deleting, labels_of, name_of, uid_of
 
 from . import controller_history, deployment_rolling, pods, writes
 from .controller_ref import ControllerRefManager, by_controller, own_key
@@ -61,8 +61,8 @@ class StatefulSetController:
         past = controller_history.history_of(owner, STATEFUL_SETS, revisions, view, REVISION_HASH)
         if past.present is None:
             return past.result
-        update = past.present["metadata"]["name"]
-        basis = (owner["metadata"]["uid"], {**owner["spec"], "replicas": None, "updateStrategy": None}, update)
+        update = name_of(past.present)
+        basis = (uid_of(owner), {**owner["spec"], "replicas": None, "updateStrategy": None}, update)
         with self._ledgers.use(key, basis, lambda: StatefulReplicas(OwnedPods(self._pods, owner), update)) as replicas:
             replicas.update(owner, view, now)
         step = _Step(owner, replicas, past, view, now)
@@ -83,7 +83,7 @@ class _Step:
         self.min_ready = self.spec.get("minReadySeconds", 0)
         self.monotonic: bool = self.spec.get("podManagementPolicy") != "Parallel"
         self.update = past.present
-        named = {revision["metadata"]["name"]: revision for revision in (*past.old, self.update)}
+        named = {name_of(revision): revision for revision in (*past.old, self.update)}
         self.current = named.get(owner.get("status", {}).get("currentRevision", ""), self.update)
         self.claims = StatefulSetClaims(owner, view)
         self.replicas, self.pods, self.tally = replicas, replicas.pods, replicas.tally
@@ -92,7 +92,7 @@ class _Step:
 
     def do(self) -> None:
         """Bring pods and claims one step nearer to what is wanted."""
-        if self.owner["metadata"].get("deletionTimestamp") or self._replicas():
+        if is_deleting(self.owner) or self._replicas():
             return
         for member in self.tally.members("unsettled condemned", reverse=True):
             self.intents += self.claims.settle(self.pods[member], member[0], condemned=True)
@@ -132,7 +132,7 @@ class _Step:
         if self.monotonic and not self._is_available(pod):
             return True
         self.intents += self.claims.settle(pod, number, condemned=False)
-        if (pod["metadata"].get("labels") or {}).get(NAME_LABEL) != pod["metadata"]["name"]:
+        if labels_of(pod).get(NAME_LABEL) != name_of(pod):
             self._name(pod)
         return False
 
@@ -159,8 +159,8 @@ class _Step:
             self.again = 1.0  # they go with a pod or set of before
             return
         revision = self.current if self._is_current(number) else self.update
-        name = f"{self.owner['metadata']['name']}-{number}"
-        pod = pod_of(self.owner, controller_history.template(revision), number, revision["metadata"]["name"])
+        name = f"{name_of(self.owner)}-{number}"
+        pod = pod_of(self.owner, controller_history.template(revision), number, name_of(revision))
         self.intents += self.claims.missing(number)
         self.intents.append(Intent(Create(PODS, pod), *self._told("create", "Create", name)))
 
@@ -174,7 +174,7 @@ class _Step:
         return strategy.get("type", "RollingUpdate") == "RollingUpdate" and number < start + int(updated)
 
     def _delete(self, pod: Object) -> None:
-        done, failed = self._told("delete", "Delete", pod["metadata"]["name"])
+        done, failed = self._told("delete", "Delete", name_of(pod))
         self.intents.append(writes.delete(PODS, pod, done=done, failed=failed))
 
     def _name(self, pod: Object) -> None:
@@ -183,7 +183,7 @@ class _Step:
         self.intents.append(Intent(Patch(PODS, metadata["namespace"], metadata["name"], patch), ignored_errors=(NotFound,)))
 
     def _told(self, verb: str, reason: str, pod: str) -> tuple[PendingEvent, PendingEvent]:
-        what = f"{verb} Pod {pod} in StatefulSet {self.owner['metadata']['name']}"
+        what = f"{verb} Pod {pod} in StatefulSet {name_of(self.owner)}"
         done = PendingEvent(self.owner, "Normal", f"Successful{reason}", f"{what} successful")
         return done, PendingEvent(self.owner, "Warning", f"Failed{reason}", f"{what} failed error: {{error}}")
 
@@ -192,12 +192,12 @@ class _Step:
 
     def forget(self) -> list[Intent]:
         """Delete revisions that are of no use any more."""
-        live = set(+self.replicas.owned.revisions) | {self.current["metadata"]["name"]}
+        live = set(+self.replicas.owned.revisions) | {name_of(self.current)}
         return controller_history.surplus(self.owner, self.past.old, live)
 
     def status(self) -> Object:
         """Return how the set stands, as of the pods that were seen."""
-        names = {"currentRevision": self.current["metadata"]["name"], "updateRevision": self.update["metadata"]["name"]}
+        names = {"currentRevision": name_of(self.current), "updateRevision": name_of(self.update)}
         counts = {
             "replicas": len(self.pods),
             "readyReplicas": self.tally.count("ready"),

@@ -8,7 +8,7 @@ from __future__ import annotations
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS
 from moorings_core.ports.client import Create, Patch
 from moorings_core.ports.errors import AlreadyExists, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of, name_of, namespace_of, owner_references_of, uid_of
 
 from .controller_ref import reference_to
 from .framework import Intent, PendingEvent, View
@@ -39,7 +39,7 @@ class StatefulSetClaims:
             claim = self._get(template, number)
             if claim is None or self._is_stale(claim, number, pod):
                 continue
-            known = claim["metadata"].get("ownerReferences") or []
+            known = list(owner_references_of(claim))
             others = [reference for reference in known if not self._is_ours(reference, number)]
             wanted = others if any(r.get("controller") for r in others) else [*others, *self._owners(pod, condemned)]
             if wanted != known:
@@ -52,20 +52,20 @@ class StatefulSetClaims:
         return [reference_to(self._owner)] if self._with_set and not (condemned and self._with_pod) else []
 
     def _get(self, template: Object, number: int) -> Object | None:
-        return self._view.get(PERSISTENT_VOLUME_CLAIMS, claim_name(self._owner, template, number), self._owner["metadata"]["namespace"])
+        return self._view.get(PERSISTENT_VOLUME_CLAIMS, claim_name(self._owner, template, number), namespace_of(self._owner))
 
     def _is_ours(self, reference: Object, number: int) -> bool:
-        name = self._owner["metadata"]["name"]
+        name = name_of(self._owner)
         return (reference["kind"], reference["name"]) in (("StatefulSet", name), ("Pod", f"{name}-{number}"))
 
     def _is_stale(self, claim: Object, number: int, pod: Object | None = None) -> bool:
-        alive = {self._owner["metadata"]["uid"], *([pod["metadata"]["uid"]] if pod else [])}
-        references = claim["metadata"].get("ownerReferences") or ()
+        alive = {uid_of(self._owner), *([uid_of(pod)] if pod else [])}
+        references = owner_references_of(claim)
         return any(self._is_ours(reference, number) and reference["uid"] not in alive for reference in references)
 
     def _create(self, template: Object, number: int) -> Intent:
         name, owner = claim_name(self._owner, template, number), self._owner["metadata"]
-        labels = {**(template["metadata"].get("labels") or {}), **(self._owner["spec"]["selector"].get("matchLabels") or {})}
+        labels = {**labels_of(template), **(self._owner["spec"]["selector"].get("matchLabels") or {})}
         metadata = {"name": name, "namespace": owner["namespace"], "labels": labels}
         if template["metadata"].get("annotations"):
             metadata["annotations"] = template["metadata"]["annotations"]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from . import pods
 from .controller_history import HASH
@@ -16,14 +16,14 @@ NUMBERED = re.compile(r"(.*)-(\d+)")
 
 def ordinal_of(pod: Object) -> int:
     """Return a pod's ordinal, -1 without one."""
-    found = NUMBERED.fullmatch(pod["metadata"]["name"])
+    found = NUMBERED.fullmatch(name_of(pod))
     return int(found[2]) if found else -1
 
 
 def is_member(owner: Object, pod: Object) -> bool:
     """Whether a pod has the name of one of a set's."""
-    found = NUMBERED.fullmatch(pod["metadata"]["name"])
-    return found is not None and found[1] == owner["metadata"]["name"]
+    found = NUMBERED.fullmatch(name_of(pod))
+    return found is not None and found[1] == name_of(owner)
 
 
 def start_of(owner: Object) -> int:
@@ -33,17 +33,17 @@ def start_of(owner: Object) -> int:
 
 def claim_name(owner: Object, claim: Object, number: int) -> str:
     """Return the name of the claim that a template makes for a pod."""
-    return f"{claim['metadata']['name']}-{owner['metadata']['name']}-{number}"
+    return f"{name_of(claim)}-{name_of(owner)}-{number}"
 
 
 def pod_of(owner: Object, template: Object, number: int, revision: str) -> Object:
     """Return the pod of a number as a template of a revision has it."""
-    name = f"{owner['metadata']['name']}-{number}"
-    pod = pods.from_template(template, owner, f"{owner['metadata']['name']}-")
+    name = f"{name_of(owner)}-{number}"
+    pod = pods.from_template(template, owner, f"{name_of(owner)}-")
     pod["metadata"]["name"] = name
     pod["metadata"]["labels"] |= {NAME_LABEL: name, INDEX_LABEL: str(number), HASH: revision}
     templates = owner["spec"].get("volumeClaimTemplates") or ()
-    own = {t["metadata"]["name"]: {"persistentVolumeClaim": {"claimName": claim_name(owner, t, number)}} for t in templates}
+    own = {name_of(t): {"persistentVolumeClaim": {"claimName": claim_name(owner, t, number)}} for t in templates}
     others = [volume for volume in pod["spec"].get("volumes") or () if volume["name"] not in own]
     pod["spec"] = {**pod["spec"], "hostname": name, "subdomain": owner["spec"].get("serviceName", "")}
     if own or others:

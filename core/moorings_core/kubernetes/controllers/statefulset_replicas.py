@@ -8,7 +8,7 @@ from datetime import datetime
 from itertools import chain, takewhile
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS
-from moorings_core.ports.objects import Object, is_deleting
+from moorings_core.ports.objects import Object, is_deleting, labels_of, name_of, namespace_of
 
 from . import pods
 from .framework import View
@@ -55,7 +55,7 @@ class StatefulReplicas:
     def _changed_pods(self, view: View) -> Iterator[Member]:
         for old, new in self.owned.changes(view):
             pod = new or old or {}
-            yield (member := (ordinal_of(pod), pod["metadata"]["name"]))
+            yield (member := (ordinal_of(pod), name_of(pod)))
             self._holders[member[0]] += (new is not None) - (old is not None)
             if new is not None:
                 self.pods[member] = new
@@ -81,7 +81,7 @@ class StatefulReplicas:
         """A claim's name ends with the ordinal of its pod."""
         if not owner["spec"].get("volumeClaimTemplates"):
             return ()
-        log = view.summary(PERSISTENT_VOLUME_CLAIMS, "namespace", owner["metadata"]["namespace"], ChangeLog)
+        log = view.summary(PERSISTENT_VOLUME_CLAIMS, "namespace", namespace_of(owner), ChangeLog)
         view.expect_work(min(self._claims.behind(log), len(self.pods)))
         changed = self._claims.advance(log, most=len(self.pods))
         if changed is None:
@@ -111,4 +111,4 @@ def _needs_work(number: int, pod: Object, claims: StatefulSetClaims) -> bool:
     if pods.is_finished(pod):
         return True
     lacks_claims = pods.phase(pod) == "Pending" and bool(claims.missing(number))
-    return lacks_claims or (pod["metadata"].get("labels") or {}).get(NAME_LABEL) != pod["metadata"]["name"]
+    return lacks_claims or labels_of(pod).get(NAME_LABEL) != name_of(pod)

@@ -11,7 +11,7 @@ from datetime import datetime
 
 from moorings_core.base.component_helpers.tolerations import Tolerations
 from moorings_core.client.resources import NODES, PODS
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, key_of, name_of
 
 from . import conditions, pods, timestamps, writes
 from .framework import Intent, PendingEvent, Result, View, Watch, WorkKey
@@ -55,7 +55,7 @@ class TaintEvictionController:
         return [key_of(pod)] if node is not None and no_execute(node) else ()
 
     def _pods_of(self, view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-        name, taints = (new or old or {})["metadata"]["name"], no_execute(new or {})
+        name, taints = name_of(new or old or {}), no_execute(new or {})
         if taints == no_execute(old or {}):
             return ()
         since = self._since.pop(name, {})
@@ -85,7 +85,7 @@ class TaintEvictionController:
         """Manually added taints have no timeAdded: then it counts from when the taint was first seen."""
         if taint.get("timeAdded"):
             return timestamps.since(taint["timeAdded"], now)
-        first = self._since.setdefault(node["metadata"]["name"], {}).setdefault(taint["key"], now)
+        first = self._since.setdefault(name_of(node), {}).setdefault(taint["key"], now)
         return (now - first).total_seconds()
 
     @staticmethod

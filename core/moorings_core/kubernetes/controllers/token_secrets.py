@@ -14,7 +14,7 @@ from moorings_core.base.pki.jwt_keys import legacy_claims
 from moorings_core.client.resources import SECRETS, SERVICE_ACCOUNTS
 from moorings_core.ports.client import Delete, Update
 from moorings_core.ports.errors import Conflict, NotFound
-from moorings_core.ports.objects import Object, annotation_of
+from moorings_core.ports.objects import Object, annotation_of, name_of, namespace_of, uid_of
 
 from .framework import Intent, LiveRead, Result, View, Watch, WorkKey
 
@@ -56,15 +56,15 @@ class TokensController:
 
     def _filled(self, secret: Object, account: Object) -> list[Intent]:
         data = secret.get("data") or {}
-        wanted = {"namespace": data.get("namespace") or _encoded(secret["metadata"]["namespace"])}
+        wanted = {"namespace": data.get("namespace") or _encoded(namespace_of(secret))}
         if self._ca:
             wanted["ca.crt"] = _encoded(self._ca)
         if all(data.get(field) == value for field, value in wanted.items()) and data.get("token"):
             return []
         if not data.get("token"):
-            wanted["token"] = _encoded(self._sign(legacy_claims(account["metadata"], secret["metadata"]["name"])))
+            wanted["token"] = _encoded(self._sign(legacy_claims(account["metadata"], name_of(secret))))
         metadata = secret["metadata"]
-        annotations = {**(metadata.get("annotations") or {}), NAME: account["metadata"]["name"], UID: account["metadata"]["uid"]}
+        annotations = {**(metadata.get("annotations") or {}), NAME: name_of(account), UID: uid_of(account)}
         new = {**secret, "metadata": {**metadata, "annotations": annotations}, "data": {**data, **wanted}}
         return [Intent(Update(SECRETS, new), ignored_errors=(Conflict, NotFound))]
 
@@ -83,7 +83,7 @@ def _unreferenced(account: Object | None, name: str) -> list[Intent]:
 
 
 def _is_its(secret: Object, account: Object) -> bool:
-    return annotation_of(secret, UID) in ("", account["metadata"]["uid"])
+    return annotation_of(secret, UID) in ("", uid_of(account))
 
 
 def _encoded(text: str) -> str:
@@ -93,15 +93,15 @@ def _encoded(text: str) -> str:
 def _secret(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     for secret in (old, new):
         if secret is not None and secret.get("type") == TYPE and (account := annotation_of(secret, NAME)):
-            yield secret["metadata"]["namespace"], secret["metadata"]["name"], account
+            yield namespace_of(secret), name_of(secret), account
 
 
 def _of_account(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     """An account that comes or goes touches the Secrets that name it; what it holds does not."""
-    if old is not None and new is not None and old["metadata"]["uid"] == new["metadata"]["uid"]:
+    if old is not None and new is not None and uid_of(old) == uid_of(new):
         return
     account = new if new is not None else old
     assert account is not None
-    for secret in view.within(SECRETS, account["metadata"]["namespace"]):
-        if secret.get("type") == TYPE and annotation_of(secret, NAME) == account["metadata"]["name"]:
-            yield secret["metadata"]["namespace"], secret["metadata"]["name"], account["metadata"]["name"]
+    for secret in view.within(SECRETS, namespace_of(account)):
+        if secret.get("type") == TYPE and annotation_of(secret, NAME) == name_of(account):
+            yield namespace_of(secret), name_of(secret), name_of(account)

@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.base.values.quantity import to_milli
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, annotations_of, labels_of, status_of
 from moorings_core.ports.simulation import is_simulated
 
 from .framework import summarize
@@ -59,13 +59,13 @@ class Piece:
 
 def is_automatic(service: Object) -> bool:
     """Whether a Service asks for hints by zones' CPUs; the older annotation comes first."""
-    annotations = service["metadata"].get("annotations") or {}
+    annotations = annotations_of(service)
     return annotations.get(OLDER_MODE, annotations.get(MODE)) in ("Auto", "auto")
 
 
 def is_disabled(service: Object) -> bool:
     """Whether a Service says something else than that."""
-    annotations = service["metadata"].get("annotations") or {}
+    annotations = annotations_of(service)
     return not is_automatic(service) and (MODE in annotations or OLDER_MODE in annotations)
 
 
@@ -107,7 +107,7 @@ class ZoneCpus(ChangeSummary):
 
 
 def _capacity(node: Object) -> tuple[str, str] | None:
-    labels, status = node["metadata"].get("labels") or {}, node.get("status") or {}
+    labels, status = labels_of(node), status_of(node)
     if any(label in labels for label in EXCLUDED) or not is_ready(node) or is_simulated(node):
         return None
     return labels.get(ZONE) or "", (status.get("allocatable") or {}).get("cpu") or "0"

@@ -20,7 +20,7 @@ from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS, VALIDATI
 from moorings_core.kubernetes.apis.admissionregistration.cel_expressions import Scope, type_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Object, condition_status
+from moorings_core.ports.objects import Object, condition_status, name_of, resource_version_of, status_of
 
 log = get_logger(__name__)
 MAX_KINDS = 10
@@ -69,7 +69,7 @@ class PolicyStatus:
             try:
                 warnings = await asyncio.to_thread(self._checked, policy, definitions)
                 checked: Object = {"expressionWarnings": warnings} if warnings else {}
-                status = {**(policy.get("status") or {}), "observedGeneration": metadata["generation"], "typeChecking": checked}
+                status = {**status_of(policy), "observedGeneration": metadata["generation"], "typeChecking": checked}
                 if status != policy.get("status"):
                     await self._client.update(VALIDATING_ADMISSION_POLICIES, {**policy, "status": status}, subresource="status")
             except ApiError as error:  # its next change, or the next start, brings it back
@@ -77,7 +77,7 @@ class PolicyStatus:
 
     def _checked(self, policy: Object, definitions: Mapping[str, Object]) -> list[Object]:
         """Return the warnings of a policy by the custom kinds that are served now."""
-        versions = {name: crd["metadata"]["resourceVersion"] for name, crd in definitions.items()}
+        versions = {name: resource_version_of(crd) for name, crd in definitions.items()}
         if versions != {name: version for name, (version, _) in self._custom.items()}:
             known = self._custom
             self._custom = {
@@ -122,7 +122,7 @@ def _openapi(schema: Schema | None, depth: int) -> Any:
 
 
 def _is_unseen(policy: Object) -> bool:
-    seen = (policy.get("status") or {}).get("observedGeneration", 0)
+    seen = status_of(policy).get("observedGeneration", 0)
     return bool(policy["metadata"].get("generation", 0) > seen)
 
 
@@ -135,7 +135,7 @@ def _made(crd: Object) -> list[Kind]:
     try:
         return kinds_of(crd)
     except (KeyError, TypeError, ValueError, StopIteration) as error:
-        log.debug("invalid custom resource definition", definition=crd["metadata"]["name"], error=str(error))
+        log.debug("invalid custom resource definition", definition=name_of(crd), error=str(error))
         return []
 
 

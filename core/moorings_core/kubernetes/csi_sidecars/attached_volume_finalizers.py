@@ -13,7 +13,7 @@ from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import PERSISTENT_VOLUMES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from .driver_assignment import Assignment
 from .finalizers import has, set_finalizers, with_, without
@@ -40,7 +40,7 @@ class AttachedVolumeFinalizers:
 
     async def hold(self, volume: Object, finalizer: str) -> None:
         """Put the finalizer on a volume. Raises ApiError."""
-        name = volume["metadata"]["name"]
+        name = name_of(volume)
         async with self._lock(name):
             if name in self._released:
                 volume = await self._client.get(PERSISTENT_VOLUMES, name)
@@ -52,9 +52,9 @@ class AttachedVolumeFinalizers:
 
     async def release(self, volume: Object, finalizer: str, attachment: str = "") -> None:
         """Take the finalizer off a volume that no other attachment than the one named needs. Raises ApiError."""
-        name = volume["metadata"]["name"]
+        name = name_of(volume)
         async with self._lock(name):
-            others = [a for a in self._attachments.by_index(BY_VOLUME, name) if a["metadata"]["name"] != attachment]
+            others = [a for a in self._attachments.by_index(BY_VOLUME, name) if name_of(a) != attachment]
             if others:
                 return
             volume = await self._client.get(PERSISTENT_VOLUMES, name)
@@ -68,7 +68,7 @@ class AttachedVolumeFinalizers:
     def _volume_changed(self, old: Object | None, new: Object | None) -> None:
         volume = new or old
         assert volume is not None
-        name = volume["metadata"]["name"]
+        name = name_of(volume)
         if new is None or _finalizer(new) is None:
             self._released.discard(name)
         elif _is_over(new):

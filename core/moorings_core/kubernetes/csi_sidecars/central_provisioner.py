@@ -19,7 +19,7 @@ from moorings_core.client.resources import CSI_NODES, NODES, PERSISTENT_VOLUME_C
 from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
 from moorings_core.ports.client import Client
 from moorings_core.ports.disks import INSTANCE_TYPE
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of
 from moorings_core.ports.simulation import REAL_NODES
 
 from .data_sources import SELECTED_NODE, DataSources, SourceNotReady, chosen_node, is_sought, wait_for
@@ -79,7 +79,7 @@ class CentralProvisioner(Provisioner):
     async def _request(self, claim: Object, storage_class: Object, driver: Driver) -> dict[str, Any]:
         """Add the selected node's machine type, on which the default type of a cloud's disk may depend."""
         fields = await super()._request(claim, storage_class, driver)
-        labels = (self.nodes.get(chosen_node(claim)) or {"metadata": {}})["metadata"].get("labels") or {}
+        labels = labels_of(self.nodes.get(chosen_node(claim)) or {"metadata": {}})
         if driver.topology and (instance_type := labels.get("node.kubernetes.io/instance-type")):
             fields["parameters"][INSTANCE_TYPE] = instance_type
         return fields
@@ -121,7 +121,7 @@ class CentralProvisioner(Provisioner):
         entry = next((entry for entry in entries if entry["name"] == driver.name), None)
         if node is None or entry is None:
             return None
-        labels = node["metadata"].get("labels") or {}
+        labels = labels_of(node)
         keys = entry.get("topologyKeys") or ()
         return {key: labels[key] for key in keys} if all(key in labels for key in keys) else None
 

@@ -16,7 +16,7 @@ from moorings_core.kubernetes.kubelet.csi.client import CsiClient, CsiError
 from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Key, Object, is_deleting, name_of, uid_of
+from moorings_core.ports.objects import Key, Object, is_deleting, name_of, status_of, uid_of
 
 from .driver_assignment import Assignment
 
@@ -94,7 +94,7 @@ class ClaimRecorder:
 def state_of(volume: Object, claim: Object | None) -> VolumeState | None:
     """Return what a volume is to the claim that it names; None if its record is to stay, as before it is bound or deleted."""
     spec = volume["spec"]
-    is_released = (volume.get("status") or {}).get("phase") == "Released"
+    is_released = status_of(volume).get("phase") == "Released"
     if is_released and (spec.get("persistentVolumeReclaimPolicy") == "Delete" or is_deleting(volume)):
         return None
     if claim is not None and uid_of(claim) == spec["claimRef"].get("uid") and claim["spec"].get("volumeName") == name_of(volume):

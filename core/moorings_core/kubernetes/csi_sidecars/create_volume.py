@@ -13,7 +13,7 @@ from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.base.values.quantity import to_int
 from moorings_core.kubernetes.kubelet.csi.capability import volume_capability
 from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, uid_of
 
 from .class_parameters import EXTRA_METADATA, PREFIX, for_driver, fs_type_of
 from .quantities import quantity
@@ -38,7 +38,7 @@ def create_volume_request(claim: Object, storage_class: Object, driver: Driver) 
         driver_parameters |= {f"{PREFIX}pvc/name": metadata["name"], f"{PREFIX}pvc/namespace": metadata["namespace"]}
         driver_parameters[f"{PREFIX}pv/name"] = f"pvc-{metadata['uid']}"
     wanted: dict[str, Any] = {
-        "name": f"pvc-{claim['metadata']['uid']}",
+        "name": f"pvc-{uid_of(claim)}",
         "capacity_range": size,
         "volume_capabilities": [capability],
         "parameters": driver_parameters,
@@ -67,7 +67,7 @@ def persistent_volume(claim: Object, storage_class: Object, driver: Driver, volu
         "accessModes": spec["accessModes"],
         "volumeMode": spec.get("volumeMode", "Filesystem"),
         "persistentVolumeReclaimPolicy": storage_class.get("reclaimPolicy", "Delete"),
-        "storageClassName": storage_class["metadata"]["name"],
+        "storageClassName": name_of(storage_class),
         "mountOptions": storage_class.get("mountOptions", []),
         "csi": source,
         "claimRef": claim_ref,

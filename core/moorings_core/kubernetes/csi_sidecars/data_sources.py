@@ -20,7 +20,7 @@ from moorings_core.client.resources import (
 from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError, NotFound
-from moorings_core.ports.objects import Object, name_of
+from moorings_core.ports.objects import Object, annotations_of, name_of, namespace_of, status_of, uid_of
 
 from .driver_assignment import is_reachable
 
@@ -85,7 +85,7 @@ class DataSources:
 
     async def _volume(self, claim: Object, name: str) -> Object:
         try:
-            source = await self._client.get(PERSISTENT_VOLUME_CLAIMS, name, claim["metadata"]["namespace"])
+            source = await self._client.get(PERSISTENT_VOLUME_CLAIMS, name, namespace_of(claim))
             if source.get("status", {}).get("phase") != "Bound":
                 raise SourceNotReady(f"claim {name!r} is not bound")
             return await self._client.get(PERSISTENT_VOLUMES, source["spec"]["volumeName"])
@@ -94,14 +94,14 @@ class DataSources:
 
     async def _snapshot(self, claim: Object, name: str, driver: Driver) -> Object:
         try:
-            snapshot = await self._client.get(VOLUME_SNAPSHOTS, name, claim["metadata"]["namespace"])
-            status = snapshot.get("status") or {}
+            snapshot = await self._client.get(VOLUME_SNAPSHOTS, name, namespace_of(claim))
+            status = status_of(snapshot)
             if not status.get("readyToUse") or not status.get("boundVolumeSnapshotContentName"):
                 raise SourceNotReady(f"volume snapshot {name!r} is not ready")
             content = await self._client.get(VOLUME_SNAPSHOT_CONTENTS, status["boundVolumeSnapshotContentName"])
         except NotFound as error:
             raise SourceNotReady(str(error)) from error
-        if content["spec"]["volumeSnapshotRef"].get("uid") != snapshot["metadata"]["uid"]:
+        if content["spec"]["volumeSnapshotRef"].get("uid") != uid_of(snapshot):
             raise SourceNotReady(f"the content of volume snapshot {name!r} belongs to another")
         if (owner := content["spec"]["driver"]) != driver.name:
             raise ForeignSnapshot(f"volume snapshot {name!r} belongs to {owner}, not to {driver.name}: {await self._class_advice(owner)}")
@@ -122,7 +122,7 @@ class DataSources:
 
 def chosen_node(claim: Object) -> str:
     """Return the node that the scheduler has chosen for a claim, "" where it has not."""
-    return str((claim["metadata"].get("annotations") or {}).get(SELECTED_NODE) or "")
+    return str(annotations_of(claim).get(SELECTED_NODE) or "")
 
 
 def wait_for(claim: Object) -> float:
@@ -133,7 +133,7 @@ def wait_for(claim: Object) -> float:
 
 def is_sought(claim: Object) -> bool:
     """Whether a claim has a source whose topology is not published yet."""
-    annotations, spec = claim["metadata"].get("annotations") or {}, claim["spec"]
+    annotations, spec = annotations_of(claim), claim["spec"]
     return _reference(claim) is not None and not spec.get("volumeName") and TOPOLOGY not in annotations
 
 

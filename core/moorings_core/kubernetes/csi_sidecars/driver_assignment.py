@@ -23,7 +23,7 @@ from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.kubernetes.kubelet.csi.csi_driver_lister import CsiDriverLister
 from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver, PluginWatcher
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, annotations_of, key_of, labels_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.ports.storage import SIDECARS
 
@@ -119,7 +119,7 @@ class DriverAssignment:
 
     def _has_sidecars(self, driver: Driver) -> bool:
         declared = self.csi_drivers.get(driver.name)
-        declares = declared is not None and (declared["metadata"].get("annotations") or {}).get(SIDECARS) == "own"
+        declares = declared is not None and annotations_of(declared).get(SIDECARS) == "own"
         return declares or self.own_sidecars.work_at(driver.client.socket)
 
     def _may_lead(self, name: str, driver: Driver) -> bool:
@@ -127,7 +127,7 @@ class DriverAssignment:
         csi_node, node = self._csi_nodes.get(name), self._nodes.get(name)
         if csi_node is None or node is None or not is_ready(node):
             return False
-        labels: Mapping[str, str] = node["metadata"].get("labels") or {}
+        labels: Mapping[str, str] = labels_of(node)
         registered = any(d["name"] == driver.name for d in csi_node["spec"].get("drivers") or ())
         return registered and all(labels.get(k) == v for k, v in driver.topology.items())
 

@@ -20,7 +20,7 @@ from moorings_core.kubernetes.kubelet.csi.client import CsiError
 from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
-from moorings_core.ports.objects import Object, annotations_of
+from moorings_core.ports.objects import Object, annotations_of, name_of
 
 from .attached_volume_finalizers import AttachedVolumeFinalizers, finalizer_of, volume_of
 from .driver_assignment import Assignment
@@ -58,7 +58,7 @@ class Attacher:
 
     def _changed(self, old: Object | None, new: Object | None) -> None:
         if new is not None:
-            self.work.add(new["metadata"]["name"], mended=is_retry_triggered(old, new))
+            self.work.add(name_of(new), mended=is_retry_triggered(old, new))
 
     async def _attachment(self, name: str) -> float | None:
         attachment = self.attachments.get(name)
@@ -93,7 +93,7 @@ class Attacher:
         elif not has(attachment, finalizer):
             await set_finalizers(self._client, VOLUME_ATTACHMENTS, attachment, with_(attachment, finalizer))
         status = {"attached": True, "attachError": None, "attachmentMetadata": context or None}
-        await self._client.patch(VOLUME_ATTACHMENTS, attachment["metadata"]["name"], "", {"status": status}, subresource="status")
+        await self._client.patch(VOLUME_ATTACHMENTS, name_of(attachment), "", {"status": status}, subresource="status")
 
     async def _publish(self, attachment: Object, volume: Object, driver: Driver) -> dict[str, str]:
         """Have the driver publish a volume to the node and return what it says to that. Raises CsiError, NodeUnknown, ApiError."""
@@ -135,7 +135,7 @@ class Attacher:
             except (CsiError, NodeUnknown, ApiError) as error:
                 await self._report(attachment, "detachError", str(error))
                 raise
-            await self.held.release(volume, finalizer, attachment["metadata"]["name"])
+            await self.held.release(volume, finalizer, name_of(attachment))
         await set_finalizers(self._client, VOLUME_ATTACHMENTS, attachment, without(attachment, finalizer))
 
     async def _unpublish(self, volume: Object, driver: Driver, node: str) -> None:
@@ -189,4 +189,4 @@ class Attacher:
     async def _report(self, attachment: Object, field: str, message: str, code: int | None = None) -> None:
         now = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
         status = {"attached": field == "detachError", field: {"message": message, "time": now, "errorCode": code}}
-        await self._client.patch(VOLUME_ATTACHMENTS, attachment["metadata"]["name"], "", {"status": status}, subresource="status")
+        await self._client.patch(VOLUME_ATTACHMENTS, name_of(attachment), "", {"status": status}, subresource="status")

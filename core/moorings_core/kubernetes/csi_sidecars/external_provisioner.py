@@ -25,7 +25,17 @@ from moorings_core.kubernetes.kubelet.csi.client import CsiError
 from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, Forbidden, NotFound
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import (
+    Key,
+    Object,
+    annotations_of,
+    finalizers_of,
+    key_of,
+    name_of,
+    namespace_of,
+    resource_version_of,
+    uid_of,
+)
 
 from . import class_parameters
 from .create_volume import create_volume_request, persistent_volume, secret_references
@@ -70,7 +80,7 @@ class Provisioner:
 
     def _class_changed(self, old: Object | None, new: Object | None) -> None:
         """A class that is made again, with other parameters, is how refused claims are mended."""
-        for claim in self.claims.by_index(BY_CLASS, new["metadata"]["name"]) if new is not None else ():
+        for claim in self.claims.by_index(BY_CLASS, name_of(new)) if new is not None else ():
             self.work.add(key_of(claim), mended=True)
 
     async def _claim(self, key: Key) -> float | None:
@@ -102,7 +112,7 @@ class Provisioner:
     def _class_of(self, claim: Object) -> Object | None:
         """Return a claim's class; of one that is deleted, what is needed to end what was begun by it."""
         found = self.classes.get(class_of(claim))
-        provisioner = (claim["metadata"].get("annotations") or {}).get(PROVISIONER)
+        provisioner = annotations_of(claim).get(PROVISIONER)
         if found is None and provisioner and has(claim, INTENT):
             return {"provisioner": provisioner, "volumeBindingMode": "WaitForFirstConsumer"}
         return found
@@ -119,7 +129,7 @@ class Provisioner:
     async def _provision(self, claim: Object, storage_class: Object, driver: Driver) -> float | None:
         if not self._is_mine(claim):
             return await self._choose(claim, storage_class, driver)
-        name = f"pvc-{claim['metadata']['uid']}"
+        name = f"pvc-{uid_of(claim)}"
         if self.volumes.get(name) is not None or (has(claim, INTENT) and await self._exists(name)):
             return None  # the binder has the next word
         if "metadata" not in storage_class:
@@ -129,8 +139,8 @@ class Provisioner:
             await self._give_back(claim)
             return None
         if not has(claim, INTENT):
-            claim = await set_finalizers(self._client, PERSISTENT_VOLUME_CLAIMS, claim, [*claim["metadata"].get("finalizers", ()), INTENT])
-        named = f"{claim['metadata']['namespace']}/{claim['metadata']['name']}"
+            claim = await set_finalizers(self._client, PERSISTENT_VOLUME_CLAIMS, claim, [*finalizers_of(claim), INTENT])
+        named = f"{namespace_of(claim)}/{name_of(claim)}"
         self._events.event(claim, "Normal", "Provisioning", f'External provisioner is provisioning volume for claim "{named}"')
         try:
             answer = await driver.client.call("CreateVolume", **await self._request(claim, storage_class, driver))
@@ -147,7 +157,7 @@ class Provisioner:
             await self._create_noted(volume, storage_class)
         except AlreadyExists:
             return None
-        self._events.event(claim, "Normal", "ProvisioningSucceeded", f"Successfully provisioned volume {volume['metadata']['name']}")
+        self._events.event(claim, "Normal", "ProvisioningSucceeded", f"Successfully provisioned volume {name_of(volume)}")
         return None
 
     async def _create_noted(self, volume: Object, storage_class: Object) -> None:
@@ -217,21 +227,21 @@ class Provisioner:
 
     async def _take(self, claim: Object) -> None:
         """Choose this node for a claim that waits for none; of several nodes that try, the API lets one win."""
-        version = claim["metadata"]["resourceVersion"]
+        version = resource_version_of(claim)
         patch = {"metadata": {"annotations": {SELECTED_NODE: self._node}, "resourceVersion": version}}
         await self._client.patch(PERSISTENT_VOLUME_CLAIMS, *_name(claim), patch)
 
     async def _give_back(self, claim: Object) -> None:
         """Nothing was made: let the scheduler choose another node."""
         claim = await self._client.get(PERSISTENT_VOLUME_CLAIMS, *_name(claim))
-        rest = [f for f in claim["metadata"].get("finalizers", ()) if f != INTENT]
-        version = claim["metadata"]["resourceVersion"]
+        rest = [f for f in finalizers_of(claim) if f != INTENT]
+        version = resource_version_of(claim)
         metadata = {"annotations": {SELECTED_NODE: None}, "finalizers": rest, "resourceVersion": version}
         await self._client.patch(PERSISTENT_VOLUME_CLAIMS, *_name(claim), {"metadata": metadata})
 
     async def _settle(self, claim: Object, storage_class: Object, driver: Driver) -> None:
         """End an intent: the volume exists as an object, or the claim is going and so must be what was made for it."""
-        name = f"pvc-{claim['metadata']['uid']}"
+        name = f"pvc-{uid_of(claim)}"
         # Users can write the finalizer, and the first volume of a bound claim may be retained, also after a move to another one.
         was_bound = bool(claim["spec"].get("volumeName"))
         if "deletionTimestamp" in claim["metadata"] and not was_bound and not await self._exists(name):
@@ -275,11 +285,11 @@ class Provisioner:
 
 def is_to_be_made(claim: Object, storage_class: Object) -> bool:
     """Whether the binder has found no existing volume for a claim: it names the provisioner then."""
-    return bool((claim["metadata"].get("annotations") or {}).get(PROVISIONER) == storage_class["provisioner"])
+    return bool(annotations_of(claim).get(PROVISIONER) == storage_class["provisioner"])
 
 
 def _failed_by(storage_class: Object) -> str:
-    return f'failed to provision volume with StorageClass "{storage_class["metadata"]["name"]}"'
+    return f'failed to provision volume with StorageClass "{name_of(storage_class)}"'
 
 
 def _longest_wait(error: Exception) -> float:
@@ -289,4 +299,4 @@ def _longest_wait(error: Exception) -> float:
 
 
 def _name(obj: Object) -> tuple[str, str]:
-    return obj["metadata"]["name"], obj["metadata"].get("namespace", "")
+    return name_of(obj), namespace_of(obj)

@@ -32,7 +32,7 @@ from moorings_core.kubernetes.kubelet.csi.node_stage_publish import CsiMounter
 from moorings_core.kubernetes.kubelet.volumes import local_volumes
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, name_of
 
 from .driver_assignment import Assignment, HasDrivers
 from .quantities import quantity
@@ -127,7 +127,7 @@ class Resizer:
 
     async def _by_driver(self, claim: Object, volume: Object, driver: Driver, wanted: str) -> float | None:
         claim = await self._write(claim, wanted, "ControllerResizeInProgress", condition("Resizing"))
-        size, name = csi.CapacityRange(required_bytes=to_int(wanted)), volume["metadata"]["name"]
+        size, name = csi.CapacityRange(required_bytes=to_int(wanted)), name_of(volume)
         self._events.event(claim, "Normal", "Resizing", f"External resizer is resizing volume {name}")
         try:
             answer = await driver.client.call(
@@ -147,7 +147,7 @@ class Resizer:
             raise
         capacity = quantity(answer.capacity_bytes)
         grown = {"spec": {"capacity": {"storage": capacity}}}
-        await self._client.patch(PERSISTENT_VOLUMES, volume["metadata"]["name"], "", grown)
+        await self._client.patch(PERSISTENT_VOLUMES, name_of(volume), "", grown)
         if answer.node_expansion_required and EXPANDS in driver.on_node:
             text = "waiting for the node to grow the file system"
             await self._write(claim, wanted, "NodeResizePending", condition("FileSystemResizePending", text))
@@ -161,7 +161,7 @@ class Resizer:
         if self._mounted is None:
             return None
         present = await asyncio.to_thread(self._mounted.mounted)
-        published = next((p for p in present if p.pv == volume["metadata"]["name"]), None)
+        published = next((p for p in present if p.pv == name_of(volume)), None)
         driver = self._plugins.drivers.get(volume["spec"]["csi"]["driver"])
         if published is None or driver is None:
             return None  # the node that has it, or gets it, does this

@@ -23,7 +23,7 @@ from moorings_core.kubernetes.kubelet.csi.client import CsiError
 from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, ApiError, NotFound
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, annotations_of, name_of, namespace_of, status_of, uid_of
 
 from . import group_snapshot_objects
 from .driver_assignment import Assignment
@@ -42,7 +42,7 @@ LISTS = "LIST_SNAPSHOTS"
 
 def content_name(snapshot: Object) -> str:
     """Return the name of the content that a snapshot of a claim gets."""
-    return f"snapcontent-{snapshot['metadata']['uid']}"
+    return f"snapcontent-{uid_of(snapshot)}"
 
 
 WORDS = SnapshotKind(
@@ -86,7 +86,7 @@ class Snapshotter:
             return await self.sync_status(asked, content)
         if group:
             return None  # it is taken with its group
-        claim = self._claims.get(asked["spec"]["source"]["persistentVolumeClaimName"], asked["metadata"]["namespace"])
+        claim = self._claims.get(asked["spec"]["source"]["persistentVolumeClaimName"], namespace_of(asked))
         volume = self._volumes.get(claim["spec"].get("volumeName") or "") if claim is not None else None
         if claim is None or volume is None or claim.get("status", {}).get("phase") != "Bound":
             return LOOK_AGAIN
@@ -115,8 +115,8 @@ class Snapshotter:
         """Let a snapshot say what its content has come to."""
         if self._controller.answers_for(content) is None:
             return None
-        found = content.get("status") or {}
-        wanted: Object = {"boundVolumeSnapshotContentName": content["metadata"]["name"], "readyToUse": bool(found.get("readyToUse"))}
+        found = status_of(content)
+        wanted: Object = {"boundVolumeSnapshotContentName": name_of(content), "readyToUse": bool(found.get("readyToUse"))}
         if found.get("creationTime"):
             wanted["creationTime"] = group_snapshot_objects.written_time(found["creationTime"])
         if found.get("restoreSize") is not None:
@@ -136,7 +136,7 @@ class Snapshotter:
 
     def _content_of_member(self, snapshot: Object) -> Object | None:
         """Return the content that a member's group has bound to it."""
-        uid = snapshot["metadata"]["uid"]
+        uid = uid_of(snapshot)
         return next((c for c in self.contents.items.values() if c["spec"]["volumeSnapshotRef"].get("uid") == uid), None)
 
     async def after_content_deletion(self, asked: Object) -> None:
@@ -148,10 +148,10 @@ class Snapshotter:
         waiting = [
             s
             for s in self.snapshots.items.values()
-            if s["metadata"]["namespace"] == metadata["namespace"]
+            if namespace_of(s) == metadata["namespace"]
             and s["spec"]["source"].get("persistentVolumeClaimName") == name
-            and s["metadata"]["uid"] != metadata["uid"]
-            and not (s.get("status") or {}).get("readyToUse")
+            and uid_of(s) != metadata["uid"]
+            and not status_of(s).get("readyToUse")
             and "deletionTimestamp" not in s["metadata"]
         ]
         if not waiting:
@@ -163,7 +163,7 @@ class Snapshotter:
         if not name:
             return False
         try:
-            group = await self._client.get(VOLUME_GROUP_SNAPSHOTS, name, snapshot["metadata"]["namespace"])
+            group = await self._client.get(VOLUME_GROUP_SNAPSHOTS, name, namespace_of(snapshot))
         except NotFound:
             return False
         return group_snapshot_objects.is_of(snapshot, group) and "deletionTimestamp" not in group["metadata"]
@@ -171,7 +171,7 @@ class Snapshotter:
     def is_mine(self, asked: Object) -> bool:
         """Whether this agent may let a snapshot go that has no content: the one that would have taken it, or, without its claim, any."""
         name = asked["spec"]["source"].get("persistentVolumeClaimName")
-        claim = self._claims.get(name or "", asked["metadata"]["namespace"])
+        claim = self._claims.get(name or "", namespace_of(asked))
         volume = self._volumes.get(claim["spec"].get("volumeName") or "") if claim is not None else None
         return volume is None or self._assignment.answers_for(volume) is not None
 
@@ -179,9 +179,9 @@ class Snapshotter:
         """Whether a claim is being made from a snapshot."""
         for claim in self._claims.items.values():
             source = claim["spec"].get("dataSource") or {}
-            if (source.get("kind"), source.get("name")) != ("VolumeSnapshot", snapshot["metadata"]["name"]):
+            if (source.get("kind"), source.get("name")) != ("VolumeSnapshot", name_of(snapshot)):
                 continue
-            if claim["metadata"]["namespace"] == snapshot["metadata"]["namespace"] and not claim["spec"].get("volumeName"):
+            if namespace_of(claim) == namespace_of(snapshot) and not claim["spec"].get("volumeName"):
                 return True
         return False
 
@@ -228,7 +228,7 @@ class Snapshotter:
         try:
             found = await self._listed(driver, content)
         except (CsiError, ApiError, ValueError) as error:
-            if not driver.topology or TOPOLOGY in (content["metadata"].get("annotations") or {}):  # it is of no other node
+            if not driver.topology or TOPOLOGY in annotations_of(content):  # it is of no other node
                 await self._controller.report_error(
                     content, "SnapshotContentCheckandUpdateFailed", f"Failed to check and update snapshot content: {error}"
                 )
@@ -288,7 +288,7 @@ class Snapshotter:
         if snapshot["spec"].get("volumeSnapshotClassName"):
             return self._controller.class_named(snapshot, driver)
         for candidate in self._controller.classes.items.values():
-            marked = (candidate["metadata"].get("annotations") or {}).get(DEFAULT_CLASS) == "true"
+            marked = annotations_of(candidate).get(DEFAULT_CLASS) == "true"
             if marked and candidate["driver"] == driver.name:
                 return candidate
         return None
@@ -319,7 +319,7 @@ def _content_of(snapshot: Object, volume: Object, chosen: Object, driver: Driver
             "driver": driver.name,
             "source": {"volumeHandle": volume["spec"]["csi"]["volumeHandle"]},
             "sourceVolumeMode": volume["spec"].get("volumeMode", "Filesystem"),
-            "volumeSnapshotClassName": chosen["metadata"]["name"],
+            "volumeSnapshotClassName": name_of(chosen),
             "volumeSnapshotRef": reference,
         },
     }
@@ -336,4 +336,4 @@ def _status_of(made: Any) -> Object:
 
 def _handle(content: Object) -> str:
     """Return what a driver calls a snapshot that is not taken here, "" where that is not known yet."""
-    return str(content["spec"]["source"].get("snapshotHandle") or (content.get("status") or {}).get("snapshotHandle") or "")
+    return str(content["spec"]["source"].get("snapshotHandle") or status_of(content).get("snapshotHandle") or "")

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, name_of
 
 
 async def is_current(client: Client, resource: Resource, cached: Object) -> bool:
     """Whether the API still has this version. A cache may have missed a change to Retain; its watch will bring that. Raises ApiError."""
     try:
-        live = await client.get(resource, cached["metadata"]["name"])
+        live = await client.get(resource, name_of(cached))
     except NotFound:
         return False
     return all(live["metadata"][field] == cached["metadata"][field] for field in ("uid", "resourceVersion"))

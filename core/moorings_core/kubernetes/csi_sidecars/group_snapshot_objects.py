@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from moorings_core.base.component_helpers import csi_secrets
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, annotations_of, name_of, namespace_of, owner_references_of, spec_of, status_of, uid_of
 
 API = "groupsnapshot.storage.k8s.io/v1"
 SNAPSHOT_API = "snapshot.storage.k8s.io/v1"
@@ -25,7 +25,7 @@ CONTENT_KIND = "VolumeGroupSnapshotContent"
 
 def content_name(group: Object) -> str:
     """Return the name of the content that a group of claims gets."""
-    return f"groupsnapcontent-{group['metadata']['uid']}"
+    return f"groupsnapcontent-{uid_of(group)}"
 
 
 def content_of(group: Object, volumes: Sequence[Object], chosen: Object, place: Mapping[str, str]) -> Object:
@@ -44,7 +44,7 @@ def content_of(group: Object, volumes: Sequence[Object], chosen: Object, place: 
             "deletionPolicy": chosen["deletionPolicy"],
             "driver": chosen["driver"],
             "source": {"volumeHandles": [v["spec"]["csi"]["volumeHandle"] for v in volumes]},
-            "volumeGroupSnapshotClassName": chosen["metadata"]["name"],
+            "volumeGroupSnapshotClassName": name_of(chosen),
             "volumeGroupSnapshotRef": reference,
         },
     }
@@ -64,7 +64,7 @@ def content_status(made: Any, *, with_members: bool) -> Object:
 
 def handles(content: Object) -> tuple[str, list[str]]:
     """Return what a driver calls a group and its members, "" where that is not known."""
-    status, by_hand = content.get("status") or {}, content["spec"]["source"].get("groupSnapshotHandles") or {}
+    status, by_hand = status_of(content), content["spec"]["source"].get("groupSnapshotHandles") or {}
     members = [info["snapshotHandle"] for info in status.get("volumeSnapshotInfoList") or ()]
     group = status.get("volumeGroupSnapshotHandle") or by_hand.get("volumeGroupSnapshotHandle") or ""
     return group, members or list(by_hand.get("volumeSnapshotHandles") or ())
@@ -82,7 +82,7 @@ def own_parameters(chosen: Object) -> dict[str, str]:
 
 def is_default(chosen: Object) -> bool:
     """Whether a class is the one for groups that name none."""
-    return bool((chosen["metadata"].get("annotations") or {}).get(DEFAULT_CLASS) == "true")
+    return bool(annotations_of(chosen).get(DEFAULT_CLASS) == "true")
 
 
 def member_name(group: Object, member: Object) -> str:
@@ -97,12 +97,12 @@ def member_content_name(group: Object, member: Object) -> str:
 
 def member_content(group: Object, content: Object, member: Object, volume: Object | None) -> Object:
     """Return the content of a member; volume: what it was taken of, if that is still there."""
-    inherited = content["metadata"].get("annotations") or {}
+    inherited = annotations_of(content)
     annotations = {HANDLE: content["status"]["volumeGroupSnapshotHandle"]} | {
         key: value for key, value in inherited.items() if key.startswith("storage.moorings.dev/")
     }
     annotations |= csi_secrets.deletion_annotations("VolumeSnapshotContent", secret_of(content))
-    reference = {"kind": "VolumeSnapshot", "name": member_name(group, member), "namespace": group["metadata"]["namespace"]}
+    reference = {"kind": "VolumeSnapshot", "name": member_name(group, member), "namespace": namespace_of(group)}
     spec: Object = {
         "deletionPolicy": content["spec"]["deletionPolicy"],
         "driver": content["spec"]["driver"],
@@ -117,9 +117,9 @@ def member_content(group: Object, content: Object, member: Object, volume: Objec
 
 def member_snapshot(group: Object, member: Object, volume: Object | None) -> Object:
     """Return the snapshot of one volume of a group."""
-    owner = {"apiVersion": API, "kind": KIND, "name": group["metadata"]["name"], "uid": group["metadata"]["uid"]}
-    metadata = {"name": member_name(group, member), "namespace": group["metadata"]["namespace"]}
-    claim = ((volume or {}).get("spec") or {}).get("claimRef") or {}
+    owner = {"apiVersion": API, "kind": KIND, "name": name_of(group), "uid": uid_of(group)}
+    metadata = {"name": member_name(group, member), "namespace": namespace_of(group)}
+    claim = spec_of(volume or {}).get("claimRef") or {}
     return {
         "apiVersion": SNAPSHOT_API,
         "kind": "VolumeSnapshot",
@@ -136,19 +136,19 @@ def member_status(member: Object, handle: str) -> Object:
 
 def owner_of(snapshot: Object) -> str:
     """Return the name of the group that a snapshot is a member of, or ""."""
-    owners = snapshot["metadata"].get("ownerReferences") or ()
+    owners = owner_references_of(snapshot)
     return next((o["name"] for o in owners if o["kind"] == KIND and o["apiVersion"].startswith("groupsnapshot.storage.k8s.io/")), "")
 
 
 def is_of(snapshot: Object, group: Object) -> bool:
     """Whether a snapshot is a member of this group."""
-    return any(owner["uid"] == group["metadata"]["uid"] for owner in snapshot["metadata"].get("ownerReferences") or ())
+    return any(owner["uid"] == uid_of(group) for owner in owner_references_of(snapshot))
 
 
 def is_member(content: Object) -> bool:
     """Whether the content of a snapshot is of a member of a group."""
-    handle = (content.get("status") or {}).get("volumeGroupSnapshotHandle")
-    return bool(handle) or HANDLE in (content["metadata"].get("annotations") or {})
+    handle = status_of(content).get("volumeGroupSnapshotHandle")
+    return bool(handle) or HANDLE in annotations_of(content)
 
 
 def _member(snapshot: Any) -> Object:
@@ -158,7 +158,7 @@ def _member(snapshot: Any) -> Object:
 
 
 def _digest(group: Object, member: Object) -> str:
-    return hashlib.sha256(f"{group['metadata']['uid']}{member['volumeHandle']}".encode()).hexdigest()
+    return hashlib.sha256(f"{uid_of(group)}{member['volumeHandle']}".encode()).hexdigest()
 
 
 def written_time(nanoseconds: int) -> str:

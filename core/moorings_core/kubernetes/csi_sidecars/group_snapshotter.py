@@ -26,7 +26,7 @@ from moorings_core.kubernetes.kubelet.csi.client import CsiError
 from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists
-from moorings_core.ports.objects import Object, Resource, key_of
+from moorings_core.ports.objects import Object, Resource, key_of, labels_of, name_of, namespace_of, status_of, uid_of
 
 from . import group_snapshot_objects
 from .driver_assignment import Assignment
@@ -97,8 +97,8 @@ class GroupSnapshotter:
             )
         for volume in members:
             if self._assignment.answers_for(volume) is not driver:
-                name = volume["metadata"]["name"]
-                return await self._failed(group, f"volume {name!r} is not reachable where {members[0]['metadata']['name']!r} is")
+                name = name_of(volume)
+                return await self._failed(group, f"volume {name!r} is not reachable where {name_of(members[0])!r} is")
         group = await self.protected(await self._controller.with_class(group, chosen))
         try:
             made = group_snapshot_objects.content_of(group, members, chosen, topology_annotation(driver))
@@ -120,11 +120,9 @@ class GroupSnapshotter:
 
     def _members_wanted(self, group: Object) -> list[Object] | None:
         """Return the volumes of the claims that the selector names, by the claims' names; None while one of them is not bound."""
-        selector, namespace = from_label_selector(group["spec"]["source"].get("selector")), group["metadata"]["namespace"]
+        selector, namespace = from_label_selector(group["spec"]["source"].get("selector")), namespace_of(group)
         claims = [
-            claim
-            for key, claim in sorted(self._claims.items.items())
-            if key.namespace == namespace and selector.matches(claim["metadata"].get("labels") or {})
+            claim for key, claim in sorted(self._claims.items.items()) if key.namespace == namespace and selector.matches(labels_of(claim))
         ]
         found = [self._volumes.get(claim["spec"].get("volumeName") or "") for claim in claims]
         bound = [volume for volume in found if volume is not None]
@@ -134,12 +132,12 @@ class GroupSnapshotter:
         """Make the members of a group that was taken, and let it say what its content has come to."""
         if self._controller.answers_for(content) is None:
             return None
-        found = content.get("status") or {}
+        found = status_of(content)
         if found.get("volumeGroupSnapshotHandle") and content["spec"]["source"].get("volumeHandles"):
             for member in found.get("volumeSnapshotInfoList") or ():
                 await self._make_member(asked, content, member)
         wanted: Object = {
-            "boundVolumeGroupSnapshotContentName": content["metadata"]["name"],
+            "boundVolumeGroupSnapshotContentName": name_of(content),
             "readyToUse": bool(found.get("readyToUse")),
             "error": found.get("error"),
         }
@@ -156,23 +154,23 @@ class GroupSnapshotter:
     async def _make_member(self, group: Object, content: Object, member: Object) -> None:
         """Make the snapshot of one volume of a group, with its content, and bind them; what is there is left as it is."""
         name, handle = group_snapshot_objects.member_name(group, member), content["status"]["volumeGroupSnapshotHandle"]
-        if self._single.snapshots.get(name, group["metadata"]["namespace"]) is not None:
+        if self._single.snapshots.get(name, namespace_of(group)) is not None:
             known = self._single.contents.get(group_snapshot_objects.member_content_name(group, member))
-            if known is None or (known.get("status") or {}).get("snapshotHandle"):
+            if known is None or status_of(known).get("snapshotHandle"):
                 return
         volume = next((v for v in self._volumes.items.values() if _handle(v) == (content["spec"]["driver"], member["volumeHandle"])), None)
         made = await self._create(VOLUME_SNAPSHOT_CONTENTS, group_snapshot_objects.member_content(group, content, member, volume))
         snapshot = await self._create(VOLUME_SNAPSHOTS, group_snapshot_objects.member_snapshot(group, member, volume))
-        bound = {"spec": {"volumeSnapshotRef": {"uid": snapshot["metadata"]["uid"]}}}
-        await self._client.patch(VOLUME_SNAPSHOT_CONTENTS, made["metadata"]["name"], "", bound, type="merge")
+        bound = {"spec": {"volumeSnapshotRef": {"uid": uid_of(snapshot)}}}
+        await self._client.patch(VOLUME_SNAPSHOT_CONTENTS, name_of(made), "", bound, type="merge")
         status = {"status": group_snapshot_objects.member_status(member, handle)}
-        await self._client.patch(VOLUME_SNAPSHOT_CONTENTS, made["metadata"]["name"], "", status, type="merge", subresource="status")
+        await self._client.patch(VOLUME_SNAPSHOT_CONTENTS, name_of(made), "", status, type="merge", subresource="status")
 
     async def _create(self, resource: Resource, obj: Object) -> Object:
         try:
             return await self._client.create(resource, obj)
         except AlreadyExists:
-            return await self._client.get(resource, obj["metadata"]["name"], obj["metadata"].get("namespace", ""))
+            return await self._client.get(resource, name_of(obj), namespace_of(obj))
 
     async def has(self, driver: Driver, content: Object) -> bool:
         """Whether a driver has the group that a content made by hand names."""
@@ -190,7 +188,7 @@ class GroupSnapshotter:
         """Delete the members."""
         for member in self._members(asked):
             if "deletionTimestamp" not in member["metadata"]:
-                await self._client.delete(VOLUME_SNAPSHOTS, *_name(member), uid=member["metadata"]["uid"])
+                await self._client.delete(VOLUME_SNAPSHOTS, *_name(member), uid=uid_of(member))
 
     async def after_content_deletion(self, asked: Object) -> None:
         """Nothing comes after the end of a content."""
@@ -279,4 +277,4 @@ def _handle(volume: Object) -> tuple[str, str]:
 
 
 def _name(obj: Object) -> tuple[str, str]:
-    return obj["metadata"]["name"], obj["metadata"].get("namespace", "")
+    return name_of(obj), namespace_of(obj)

@@ -16,7 +16,7 @@ from moorings_core.kubernetes.kubelet.csi.client import CsiError
 from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, finalizers_of, name_of, uid_of
 
 from .driver_assignment import Assignment
 from .finalizers import has, set_finalizers, with_, without
@@ -46,7 +46,7 @@ class Reclaimer:
 
     def _changed(self, old: Object | None, new: Object | None) -> None:
         if new is not None and _needs_work(new):
-            self.work.add(new["metadata"]["name"], mended=is_retry_triggered(old, new))
+            self.work.add(name_of(new), mended=is_retry_triggered(old, new))
 
     async def _volume(self, name: str) -> float | None:
         volume = self._volumes.get(name)
@@ -64,7 +64,7 @@ class Reclaimer:
             await set_finalizers(self._client, PERSISTENT_VOLUMES, volume, with_(volume, VOLUME_FINALIZER))
         elif not _goes_with_claim(volume):
             await set_finalizers(self._client, PERSISTENT_VOLUMES, volume, without(volume, VOLUME_FINALIZER))
-        elif not any(f.startswith(ATTACHER) for f in volume["metadata"].get("finalizers", ())):
+        elif not any(f.startswith(ATTACHER) for f in finalizers_of(volume)):
             if not await is_current(self._client, PERSISTENT_VOLUMES, volume):
                 return
             await self._delete(volume, driver)
@@ -84,21 +84,21 @@ class Reclaimer:
 
     async def _forget(self, volume: Object) -> None:
         """Delete the object of a volume that is deleted. Its finalizer goes last: without it nobody would come back here."""
-        name = volume["metadata"]["name"]
-        uid = volume["metadata"]["uid"]
+        name = name_of(volume)
+        uid = uid_of(volume)
         if "deletionTimestamp" not in volume["metadata"]:
             try:
                 await self._client.delete(PERSISTENT_VOLUMES, name, uid=uid)
                 volume = await self._client.get(PERSISTENT_VOLUMES, name)
             except NotFound:
                 return
-        if volume["metadata"]["uid"] == uid and has(volume, VOLUME_FINALIZER):
+        if uid_of(volume) == uid and has(volume, VOLUME_FINALIZER):
             await set_finalizers(self._client, PERSISTENT_VOLUMES, volume, without(volume, VOLUME_FINALIZER))
 
 
 def _needs_work(volume: Object) -> bool:
     """Whether anything is to be done about a volume: about nearly all there is nothing."""
-    if PROVISIONED_BY not in volume["metadata"].get("annotations", {}) and not has(volume, VOLUME_FINALIZER):
+    if PROVISIONED_BY not in annotations_of(volume) and not has(volume, VOLUME_FINALIZER):
         return False
     if not _goes_with_claim(volume):
         return has(volume, VOLUME_FINALIZER)

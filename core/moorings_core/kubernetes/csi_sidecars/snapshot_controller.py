@@ -24,7 +24,7 @@ from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict
-from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.ports.objects import Key, Object, Resource, annotations_of, key_of, name_of, spec_of, status_of, uid_of
 
 from .driver_assignment import Assignment
 from .finalizers import has, set_finalizers, with_, without
@@ -130,7 +130,7 @@ class SnapshotController:
         driver = self._assignment.driver(content["spec"]["driver"])
         if driver is None or not self._kind.takes(driver) or not self._assignment.leads(driver):
             return None
-        place = (content["metadata"].get("annotations") or {}).get(TOPOLOGY)
+        place = annotations_of(content).get(TOPOLOGY)
         return driver if driver.is_central or place in (None, topology_annotation(driver)[TOPOLOGY]) else None
 
     def class_named(self, asked: Object, driver: Driver) -> Object | None:
@@ -146,7 +146,7 @@ class SnapshotController:
         """Return what asks with its class, which it may have left open."""
         if asked["spec"].get(self._kind.class_name):
             return asked
-        return await self.patch(asked, {"spec": {self._kind.class_name: chosen["metadata"]["name"]}})
+        return await self.patch(asked, {"spec": {self._kind.class_name: name_of(chosen)}})
 
     async def secured(self, content: Object) -> Object:
         """Return a content with the finalizer under which its end is ours."""
@@ -162,7 +162,7 @@ class SnapshotController:
 
     async def update_status(self, asked: Object, wanted: Mapping[str, Any]) -> bool:
         """Write a status of what asked where it is another one; return whether it was."""
-        known = asked.get("status") or {}
+        known = status_of(asked)
         if all(known.get(k) == v for k, v in wanted.items()):
             return False
         await self.patch(asked, {"status": dict(wanted)}, "status")
@@ -170,21 +170,21 @@ class SnapshotController:
 
     async def failed(self, asked: Object, reason: str, message: str) -> float:
         """Say in what asks why it comes to nothing; return when to look again."""
-        if ((asked.get("status") or {}).get("error") or {}).get("message") != message:
+        if (status_of(asked).get("error") or {}).get("message") != message:
             await self.patch(asked, {"status": {"readyToUse": False, "error": {"message": message, "time": now()}}}, "status")
             self._events.event(asked, "Warning", reason, message)
         return LOOK_AGAIN
 
     async def update_content_status(self, content: Object, status: Mapping[str, Any]) -> None:
         """Write a content's status, without an error unless there is one in it."""
-        name = content["metadata"]["name"]
+        name = name_of(content)
         patch = {"status": {"error": None, **status}}
         await self._client.patch(self._kind.content, name, "", patch, type="merge", subresource="status")
 
     async def report_error(self, content: Object, reason: str, message: str, event: str = "") -> None:
         """Say what does not work; into the status only once, as each change of it brings the content back here at once."""
         self._events.event(content, "Warning", reason, event or message)
-        if ((content.get("status") or {}).get("error") or {}).get("message") != message:
+        if (status_of(content).get("error") or {}).get("message") != message:
             await self.update_content_status(content, {"readyToUse": False, "error": {"message": message, "time": now()}})
 
     async def patch(self, asked: Object, patch: Object, subresource: str = "") -> Object:
@@ -196,15 +196,15 @@ class SnapshotController:
     def _asked_changed(self, old: Object | None, new: Object | None) -> None:
         if new is not None:
             self._asked_work.add(key_of(new), mended=is_retry_triggered(old, new))
-        bound = ((new or old or {}).get("status") or {}).get(self._kind.bound)
+        bound = status_of(new or old or {}).get(self._kind.bound)
         if bound:
             self._content_work.add(bound)
 
     def _content_changed(self, old: Object | None, new: Object | None) -> None:
-        reference = ((new or old or {}).get("spec") or {}).get(self._kind.reference) or {}
+        reference = spec_of(new or old or {}).get(self._kind.reference) or {}
         self._asked_work.add(Key(reference.get("namespace", ""), reference.get("name", "")))
         if new is not None:
-            self._content_work.add(new["metadata"]["name"], mended=is_retry_triggered(old, new))
+            self._content_work.add(name_of(new), mended=is_retry_triggered(old, new))
 
     async def _asked(self, key: Key) -> float | None:
         asked = self.asked.get(key.name, key.namespace)
@@ -233,12 +233,12 @@ class SnapshotController:
         reference, metadata = content["spec"][words.reference], asked["metadata"]
         same = (reference.get("namespace"), reference.get("name")) == (metadata["namespace"], metadata["name"])
         if not same or reference.get("uid") not in (None, "", metadata["uid"]):
-            text = f"{words.content.kind} [{content['metadata']['name']}] is bound to a different {words.name}"
+            text = f"{words.content.kind} [{name_of(content)}] is bound to a different {words.name}"
             return await self.failed(asked, f"{words.reason}ContentMisbound", text)
         asked = await self._operations.protected(asked)
         if not reference.get("uid"):
             bound = {"spec": {words.reference: {"uid": metadata["uid"]}}, "metadata": {"annotations": topology_annotation(driver)}}
-            content = await self._client.patch(words.content, content["metadata"]["name"], "", bound, type="merge")
+            content = await self._client.patch(words.content, name_of(content), "", bound, type="merge")
         return await self._operations.sync_status(asked, content)
 
     async def _let_go(self, asked: Object) -> float | None:
@@ -246,8 +246,8 @@ class SnapshotController:
         words = self._kind
         if not any(has(asked, finalizer) for finalizer in words.finalizers):
             return None
-        content = self.contents.get((asked.get("status") or {}).get(words.bound) or words.content_name(asked))
-        if content is not None and content["spec"][words.reference].get("uid") != asked["metadata"]["uid"]:
+        content = self.contents.get(status_of(asked).get(words.bound) or words.content_name(asked))
+        if content is not None and content["spec"][words.reference].get("uid") != uid_of(asked):
             content = None
         if self.answers_for(content) is None if content is not None else not self._operations.is_mine(asked):
             return None
@@ -256,7 +256,7 @@ class SnapshotController:
         await self._operations.before_content_deletion(asked)
         if content is not None and content["spec"]["deletionPolicy"] == "Delete":
             if "deletionTimestamp" not in content["metadata"]:
-                await self._client.delete(words.content, content["metadata"]["name"], uid=content["metadata"]["uid"])
+                await self._client.delete(words.content, name_of(content), uid=uid_of(content))
             return None  # its end brings what asked back here
         await self._operations.after_content_deletion(asked)
         await self._set(words.asked, asked, [f for f in asked["metadata"]["finalizers"] if f not in words.finalizers])
@@ -271,7 +271,7 @@ class SnapshotController:
             if "deletionTimestamp" in content["metadata"]:
                 await self._end(content, driver)
                 return None
-            return None if (content.get("status") or {}).get("readyToUse") else await self._operations.sync_content(content, driver)
+            return None if status_of(content).get("readyToUse") else await self._operations.sync_content(content, driver)
         except Conflict:
             return LOOK_AGAIN
 
@@ -282,7 +282,7 @@ class SnapshotController:
             return
         reference = content["spec"][words.reference]
         asked = self.asked.get(reference.get("name", ""), reference.get("namespace", ""))
-        alive = asked is not None and asked["metadata"]["uid"] == reference.get("uid")
+        alive = asked is not None and uid_of(asked) == reference.get("uid")
         if alive and asked is not None and "deletionTimestamp" not in asked["metadata"]:
             return  # what asked for it goes first
         if content["spec"]["deletionPolicy"] == "Delete":

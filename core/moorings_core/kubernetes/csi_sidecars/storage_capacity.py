@@ -20,7 +20,7 @@ from moorings_core.kubernetes.kubelet.csi.client import CsiError
 from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver, PluginWatcher
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from .driver_assignment import DriverAssignment
 from .quantities import quantity
@@ -95,7 +95,7 @@ class CapacityController:
                 log.warning("GetCapacity failed", driver=driver.name, error=str(error))
                 whole = False
                 continue
-            wanted[made["metadata"]["name"]] = made
+            wanted[name_of(made)] = made
         for name in {**wanted, **self._written}:
             try:
                 await self._bring(name, wanted.get(name))
@@ -124,7 +124,7 @@ class CapacityController:
         parameters = {k: v for k, v in (storage_class.get("parameters") or {}).items() if not k.startswith(PREFIX)}
         place = csi.Topology(segments=driver.topology) if driver.topology else None
         answer = await driver.client.call("GetCapacity", parameters=parameters, accessible_topology=place)
-        name = storage_class["metadata"]["name"]
+        name = name_of(storage_class)
         key = "/".join((driver.name, name, *(f"{k}={v}" for k, v in sorted(driver.topology.items()))))
         made: Object = {
             "apiVersion": "storage.k8s.io/v1",
@@ -145,7 +145,7 @@ class CapacityController:
     async def _write(self, made: Object) -> None:
         changed = {"capacity": made["capacity"], "maximumVolumeSize": made.get("maximumVolumeSize")}
         try:
-            await self._client.patch(CSI_STORAGE_CAPACITIES, made["metadata"]["name"], NAMESPACE, changed)
+            await self._client.patch(CSI_STORAGE_CAPACITIES, name_of(made), NAMESPACE, changed)
         except NotFound:
             await self._client.create(CSI_STORAGE_CAPACITIES, made)
 

@@ -10,7 +10,7 @@ from moorings_core.kubernetes.kubelet.csi.client import CsiError
 from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict, NotFound
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, name_of
 
 from .driver_assignment import Assignment
 from .external_resizer import condition, since
@@ -90,7 +90,7 @@ class Modifier:
                 await self._tell(claim, {"modifyVolumeStatus": failed, "conditions": conditions})
                 return None
             patch = {"spec": {"volumeAttributesClassName": wanted}}
-            await self._client.patch(PERSISTENT_VOLUMES, volume["metadata"]["name"], "", patch)
+            await self._client.patch(PERSISTENT_VOLUMES, name_of(volume), "", patch)
         done = {"currentVolumeAttributesClassName": wanted, "modifyVolumeStatus": None, "conditions": _others(claim) or None}
         await self._tell(claim, done)
         self._events.event(claim, "Normal", "VolumeModifySuccessful", f"volume has the attributes of {wanted}")

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable
 from moorings_core.base.log import get_logger
 from moorings_core.base.values.quantity import to_int
 from moorings_core.client.events import EventRecorder
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, namespace_of, uid_of
 from moorings_core.ports.runtime import Runtime, RuntimeFailure, RuntimeUnreachable
 
 from . import resize_plan
@@ -54,7 +54,7 @@ class AllocationManager:
         if resizing.granted == wanted:
             resizing.pending = ""
             return pod
-        short = insufficient_resource(pod, self._others(pod["metadata"]["uid"]), self._settings.allocatable, resize_plan.RESIZABLE)
+        short = insufficient_resource(pod, self._others(uid_of(pod)), self._settings.allocatable, resize_plan.RESIZABLE)
         if short:
             self._defer(pod, state, str(short))
             return resize_plan.with_granted(pod, resizing.granted)
@@ -134,5 +134,5 @@ class AllocationManager:
     def _fail(self, pod: Object, state: PodState, error: str) -> None:
         if state.resizing.error != error:
             self._events.event(pod, "Warning", "ResizeError", resize_plan.summary(pod, "Pod resize error", error))
-            log.warning("pod resize failed", pod=pod["metadata"]["name"], namespace=pod["metadata"]["namespace"], error=error)
+            log.warning("pod resize failed", pod=name_of(pod), namespace=namespace_of(pod), error=error)
         state.resizing.running, state.resizing.error = True, error

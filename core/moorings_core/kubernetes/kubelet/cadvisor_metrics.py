@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import cache
 from typing import NamedTuple
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of, uid_of
 from moorings_core.ports.runtime import POD_UID, ContainerState, Runtime, RuntimeFailure, SandboxState
 
 from . import cgroup_reader
@@ -134,7 +134,7 @@ def _images(pods: Iterable[Object]) -> dict[tuple[str, str], str]:
     """Return the images of containers by their pod's uid and their name: as the runtime calls them, until it does as the pod does."""
     found: dict[tuple[str, str], str] = {}
     for pod in pods:
-        uid, spec, status = pod["metadata"]["uid"], pod["spec"], pod.get("status") or {}
+        uid, spec, status = uid_of(pod), pod["spec"], status_of(pod)
         given = [c for kind in ("containers", "initContainers", "ephemeralContainers") for c in spec.get(kind) or ()]
         exposition = [c for kind in ("container", "initContainer", "ephemeralContainer") for c in status.get(f"{kind}Statuses") or ()]
         found |= {(uid, c["name"]): c["image"] for c in (*given, *exposition) if c.get("image")}

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from moorings_core.base.component_helpers.qos import qos_class
 from moorings_core.base.log import get_logger
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, namespace_of, uid_of
 from moorings_core.ports.runtime import Resources
 
 from .cgroup_drivers import ROOT, CgroupDriver, hierarchies, is_unified
@@ -35,7 +35,7 @@ class PodCgroups:
     def parent(self, pod: Object) -> str:
         """Return the cgroup under which a pod's containers go."""
         kind = qos_class(pod).lower()
-        return self._driver.path(KUBEPODS, *(() if kind == "guaranteed" else (kind,)), f"pod{pod['metadata']['uid']}")
+        return self._driver.path(KUBEPODS, *(() if kind == "guaranteed" else (kind,)), f"pod{uid_of(pod)}")
 
     def limit(self, pod: Object, limits: Resources | None = None) -> None:
         """Set what all containers of a pod may use together, once the runtime has made their group. Logs what can't be limited.
@@ -45,7 +45,7 @@ class PodCgroups:
         try:
             self._driver.limit(self.parent(pod), limits or self.limits_of(pod))
         except OSError as error:
-            log.warning("pod cgroup update failed", pod=pod["metadata"]["name"], namespace=pod["metadata"]["namespace"], error=str(error))
+            log.warning("pod cgroup update failed", pod=name_of(pod), namespace=namespace_of(pod), error=str(error))
         self.weights.apply()
 
     def remove(self, uid: str) -> None:

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from moorings_core.ports.errors import BadRequest, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, uid_of
 from moorings_core.ports.runtime import Runtime, RuntimeFailure
 
 from .pleg import PodLifecycleEventGenerator
@@ -34,21 +34,21 @@ class ContainerRuns:
 
     async def container_id(self, pod: Object, container: str) -> str:
         """Return the id of a container's latest run. Raises NotFound."""
-        run = (await self._observer.observe(pod["metadata"]["uid"])).latest(container)
+        run = (await self._observer.observe(uid_of(pod))).latest(container)
         if run is None:
-            raise NotFound(f'container "{container}" in pod "{pod["metadata"]["name"]}" is not available')
+            raise NotFound(f'container "{container}" in pod "{name_of(pod)}" is not available')
         return run.state.id
 
     async def sandbox_id(self, pod: Object) -> str:
         """Return the id of a pod's living sandbox. Raises NotFound."""
-        observed = await self._observer.observe(pod["metadata"]["uid"])
+        observed = await self._observer.observe(uid_of(pod))
         if observed.sandbox is None:
-            raise NotFound(f'pod "{pod["metadata"]["name"]}" is not running')
+            raise NotFound(f'pod "{name_of(pod)}" is not running')
         return observed.sandbox.id
 
     async def find(self, pod: Object, container: str, previous: bool) -> ContainerRunLog:
         """Return a container's latest run, or the one before. Raises BadRequest."""
-        observed = await self._observer.observe(pod["metadata"]["uid"])
+        observed = await self._observer.observe(uid_of(pod))
         run = run_of(pod, self._statuses.base(pod)["status"], observed, container, previous=previous)
         return ContainerRunLog(run.state.id, self._settings.log_directory(pod) / f"{container}/{run.state.attempt}.log")
 
@@ -66,7 +66,7 @@ def run_of(pod: Object, status: Object, observed: RuntimePodStatus, container: s
     A container that waits for its next run has its last one behind it: that is the previous one where there is no other.
     Source: upstream's pkg/kubelet/kubelet_pods.go, validateContainerLogStatus.
     """
-    where = f'container "{container}" in pod "{pod["metadata"]["name"]}"'
+    where = f'container "{container}" in pod "{name_of(pod)}"'
     every = [s for kind in ("c", "initC", "ephemeralC") for s in status.get(f"{kind}ontainerStatuses") or ()]
     waiting = next((s["state"].get("waiting") for s in every if s["name"] == container), None)
     latest, before = observed.latest(container), observed.previous(container)

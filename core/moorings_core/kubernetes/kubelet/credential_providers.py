@@ -23,7 +23,7 @@ from moorings_core.config import yaml_documents
 from moorings_core.kernel.open_file_limit import with_initial_limit
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, MooringsError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, namespace_of
 from moorings_core.ports.runtime import Credentials
 
 from .image_pull_secrets import matching, repository
@@ -78,7 +78,7 @@ class PodIdentities:
         name = pod["spec"].get("serviceAccountName")
         if not name:
             return None if attributes.requires_account else NODE
-        account = (await self._client.get(SERVICE_ACCOUNTS, name, pod["metadata"]["namespace"]))["metadata"]
+        account = (await self._client.get(SERVICE_ACCOUNTS, name, namespace_of(pod)))["metadata"]
         present = account.get("annotations") or {}
         if not set(attributes.required_annotations) <= present.keys():
             return None

@@ -10,7 +10,7 @@ from moorings_core.config.resolv_conf import Dns
 from moorings_core.ports.cluster import ServicesConfig
 from moorings_core.ports.dns import cluster_dns_ip
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, namespace_of
 
 __getattr__ = names_moved_to("moorings_core.config.resolv_conf")
 MAX_HOSTNAME = 64
@@ -32,7 +32,7 @@ class ClusterDns:
 
 def pod_dns(pod: Object, cluster: ClusterDns, node: Dns) -> Dns:
     """Return what stands in a pod's resolv.conf."""
-    spec, namespace = pod["spec"], pod["metadata"]["namespace"]
+    spec, namespace = pod["spec"], namespace_of(pod)
     policy = spec.get("dnsPolicy", "ClusterFirst")
     if policy == "ClusterFirst" and spec.get("hostNetwork"):
         policy = "Default"
@@ -56,7 +56,7 @@ class HostnameError(MooringsError):
 def hostname(pod: Object) -> str:
     """Return the short host name of a pod: the one that it asks for, or its name, cut to what a kernel takes."""
     spec = pod["spec"]
-    return str(spec.get("hostnameOverride") or spec.get("hostname") or pod["metadata"]["name"])[:63].rstrip("-.")
+    return str(spec.get("hostnameOverride") or spec.get("hostname") or name_of(pod))[:63].rstrip("-.")
 
 
 def kernel_hostname(pod: Object, domain: str) -> str:
@@ -75,7 +75,7 @@ def qualified(pod: Object, domain: str) -> str:
     subdomain = pod["spec"].get("subdomain")
     if not subdomain or pod["spec"].get("hostnameOverride"):
         return ""
-    return f"{hostname(pod)}.{subdomain}.{pod['metadata']['namespace']}.svc.{domain}"
+    return f"{hostname(pod)}.{subdomain}.{namespace_of(pod)}.svc.{domain}"
 
 
 def hosts_file(pod: Object, addresses: Sequence[str], domain: str, node_file: str | None = None) -> str:

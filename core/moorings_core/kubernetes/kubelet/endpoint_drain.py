@@ -17,7 +17,7 @@ from moorings_core.kernel import inbound_traffic
 from moorings_core.ports.client import Client
 from moorings_core.ports.dns import SERVICE_NAME
 from moorings_core.ports.errors import ApiError, Expired, Gone
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, namespace_of
 from moorings_core.ports.runtime import Runtime, RuntimeFailure
 
 from .endpoint_drain_plan import Port, idle_seconds, readiness, served_ports
@@ -61,7 +61,7 @@ class EndpointDrain:
 
     @property
     def _names(self) -> dict[str, str]:
-        return {"pod": self.pod["metadata"]["name"], "namespace": self.pod["metadata"]["namespace"]}
+        return {"pod": name_of(self.pod), "namespace": namespace_of(self.pod)}
 
     async def _withdrawn(self) -> None:
         """Wait until no Service has the pod as ready. One that is deleted meanwhile, as with its namespace, is not waited for."""

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from moorings_core.base.component_helpers.conditions import is_ready
 from moorings_core.base.component_helpers.sidecars import sidecars
 from moorings_core.kernel.inbound_traffic import Connection
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of, name_of
 
 from .termination import LEAST_SECONDS
 
@@ -29,7 +29,7 @@ def served_ports(pod: Object, services: Iterable[Object]) -> dict[str, list[Port
     """Return the pod's ports by the name of each Service of its namespace that sends to it, and would stop when it ends."""
     if not is_ready(pod):
         return {}
-    found = {service["metadata"]["name"]: _ports(pod, service) for service in services if _follows(service, pod)}
+    found = {name_of(service): _ports(pod, service) for service in services if _follows(service, pod)}
     return {name: ports for name, ports in found.items() if ports}
 
 
@@ -50,7 +50,7 @@ def _follows(service: Object, pod: Object) -> bool:
     spec = service["spec"]
     if not spec.get("selector") or spec.get("type") == "ExternalName" or spec.get("publishNotReadyAddresses"):
         return False
-    return "deletionTimestamp" not in service["metadata"] and spec["selector"].items() <= (pod["metadata"].get("labels") or {}).items()
+    return "deletionTimestamp" not in service["metadata"] and spec["selector"].items() <= labels_of(pod).items()
 
 
 def _ports(pod: Object, service: Object) -> list[Port]:

@@ -12,7 +12,7 @@ from types import MappingProxyType
 
 from moorings_core.base.values.quantity import parse
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, namespace_of
 
 from .env_file_parser import value_of
 
@@ -115,7 +115,7 @@ def service_variables(services: Iterable[Object]) -> dict[str, str]:
         address, ports = service["spec"].get("clusterIP"), service["spec"].get("ports") or ()
         if not address or address == "None" or not ports:
             continue
-        name = service["metadata"]["name"].upper().replace("-", "_")
+        name = name_of(service).upper().replace("-", "_")
         found |= {f"{name}_SERVICE_HOST": address, f"{name}_SERVICE_PORT": str(ports[0]["port"])}
         for port in ports:
             if port.get("name"):
@@ -173,7 +173,7 @@ def _value(
             return None
         if data is None:
             raise MissingSource(f'{kind.lower()} "{reference["name"]}" not found')
-        place = f"{pod['metadata']['namespace']}/{reference['name']}"
+        place = f"{namespace_of(pod)}/{reference['name']}"
         raise MissingSource(f"couldn't find key {reference['key']} in {kind} {place}")
     return None
 

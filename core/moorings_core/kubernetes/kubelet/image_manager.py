@@ -14,7 +14,7 @@ from moorings_core.base.bounded_cache import BoundedCache
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import KubeletConfig, Timing
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, uid_of
 from moorings_core.ports.runtime import Credentials, Download, ImageInfo, Runtime, RuntimeFailure, RuntimeUnreachable
 
 from .image_pull_records import ImagePullRecords
@@ -152,12 +152,12 @@ class ImageManager:
             text = f'Container image "{name}" is not present with pull policy of Never'
             tell("Warning", "ErrImageNeverPull", text)
             raise ImageNotReady("ErrImageNeverPull", text, 5)
-        key = pod["metadata"]["uid"], name
+        key = uid_of(pod), name
         self._wait(key, tell)
         return await self._pull(key, tell, await shown(), await self._provided(name, pod, tell))
 
     async def _may_use(self, image: ImageInfo, name: str, pod: Object, tell: Tell, shown: Shown) -> bool:
-        use = pod["metadata"]["uid"], image.id
+        use = uid_of(pod), image.id
         if self._records is None or use in self._verified or not await self._records.is_private(image.id, name):
             return True
         if not self._records.accepts(image.id, name, [*await shown(), *await self._provided(name, pod, tell)]):

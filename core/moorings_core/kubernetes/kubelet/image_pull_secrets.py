@@ -15,7 +15,7 @@ from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import SECRETS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, namespace_of
 from moorings_core.ports.runtime import Credentials
 
 TYPES = {"kubernetes.io/dockerconfigjson": ".dockerconfigjson", "kubernetes.io/dockercfg": ".dockercfg"}
@@ -33,7 +33,7 @@ class PullSecrets:
         found, missing = [], []
         for name in [reference["name"] for reference in pod["spec"].get("imagePullSecrets") or () if reference.get("name")]:
             try:
-                found.append(entries(await self._client.get(SECRETS, name, pod["metadata"]["namespace"])))
+                found.append(entries(await self._client.get(SECRETS, name, namespace_of(pod))))
             except (NotFound, ValueError):
                 missing.append(name)
         if missing:

@@ -22,7 +22,7 @@ from moorings_core.base.component_helpers.sidecars import is_sidecar, sidecars
 from moorings_core.base.log import get_logger
 from moorings_core.base.monitoring.metrics import Metric, register_source
 from moorings_core.base.values.quantity import parse, render
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of, uid_of
 from moorings_core.ports.runtime import Runtime, RuntimeFailure
 
 from . import deep_directories
@@ -59,7 +59,7 @@ class LimitExceeded:
 
 def is_limited(pod: Object) -> bool:
     """Whether a pod that runs has any limit that is to be watched."""
-    if (pod.get("status") or {}).get("phase") in ("Succeeded", "Failed") or (pod["spec"].get("priority") or 0) >= SYSTEM_CRITICAL:
+    if status_of(pod).get("phase") in ("Succeeded", "Failed") or (pod["spec"].get("priority") or 0) >= SYSTEM_CRITICAL:
         return False
     return bool(_volume_limits(pod) or _limits(_long_lived(pod)) or pod_limit(pod) is not None)
 
@@ -108,7 +108,7 @@ class LocalStorageEviction:
                 started = time.monotonic()
                 try:
                     for pod, found in await self.look():
-                        if evict(pod["metadata"]["uid"], found.message):
+                        if evict(uid_of(pod), found.message):
                             self._evicted[found.signal] += 1
                 except (RuntimeFailure, OSError) as error:
                     log.warning("measuring local storage failed", error=str(error))

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 
 import orjson
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, labels_of
 
 GIVEN = "moorings.dev/given-labels"
 """Node annotation: the labels that the agent was last started with, as JSON"""
@@ -26,7 +26,7 @@ def changed(given: Mapping[str, str], node: Object) -> Mapping[str, str | None]:
 
     A node without the annotation has the agent of an earlier release, which set all of them at each start.
     """
-    live, noted = node["metadata"].get("labels") or {}, (node["metadata"].get("annotations") or {}).get(GIVEN)
+    live, noted = labels_of(node), annotations_of(node).get(GIVEN)
     if noted is None:
         return dict(given)
     try:

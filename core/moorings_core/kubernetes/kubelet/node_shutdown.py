@@ -13,7 +13,7 @@ from contextlib import suppress
 from moorings_core.base.log import get_logger
 from moorings_core.ports.cluster import KubeletConfig, ShutdownGroup
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, uid_of
 from moorings_core.ports.runtime import Runtime, RuntimeFailure
 
 from .local_storage_eviction import SYSTEM_CRITICAL
@@ -80,11 +80,11 @@ class NodeShutdown:
         for seconds, members in plan(self._pods.active(), self._config):
             log.info("terminating pods for the node's shutdown", pods=len(members), seconds=seconds)
             for pod in members:
-                self._pods.disrupt(pod["metadata"]["uid"], VERDICT, min(seconds, pod["spec"].get("terminationGracePeriodSeconds", 30)))
+                self._pods.disrupt(uid_of(pod), VERDICT, min(seconds, pod["spec"].get("terminationGracePeriodSeconds", 30)))
             with suppress(TimeoutError):
                 async with asyncio.timeout(seconds + LEAST_SECONDS):
                     for pod in members:
-                        await _stopped(self._runtime, pod["metadata"]["uid"])
+                        await _stopped(self._runtime, uid_of(pod))
         with suppress(TimeoutError, RuntimeFailure):
             async with asyncio.timeout(REPORT_SECONDS):
                 while self._pods.active() or any(sandbox.ready for sandbox in await self._runtime.sandboxes()):

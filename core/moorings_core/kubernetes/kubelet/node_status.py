@@ -29,7 +29,7 @@ from moorings_core.ports.cloud import PROVIDED_IP, UNINITIALIZED
 from moorings_core.ports.cluster import KubeletConfig, Timing
 from moorings_core.ports.errors import AlreadyExists, ApiError, Forbidden, NotFound
 from moorings_core.ports.node import FOLLOWS_SWAPS, READS_PASSWORDS, RECLAIMED
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of, status_of, uid_of
 from moorings_core.ports.runtime import Runtime, RuntimeFailure
 
 from . import node_events, node_labels
@@ -166,7 +166,7 @@ class NodeStatus:
         except AlreadyExists:
             there = await self._client.get(NODES, self._facts.name)
             patch = {"metadata": known | {"labels": {**own, **node_labels.changed(given, there)}}}
-            if machine_id and not (there.get("spec") or {}).get("providerID"):  # the API lets it be set once
+            if machine_id and not spec_of(there).get("providerID"):  # the API lets it be set once
                 patch["spec"] = machine_id
         try:
             return await self._client.patch(NODES, self._facts.name, "", patch)
@@ -193,7 +193,7 @@ class NodeStatus:
         if self._is_deleted:
             return
         name = self._facts.name
-        owner = {"apiVersion": "v1", "kind": "Node", "name": name, "uid": self._node["metadata"]["uid"]}
+        owner = {"apiVersion": "v1", "kind": "Node", "name": name, "uid": uid_of(self._node)}
         now = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
         spec = {"holderIdentity": name, "leaseDurationSeconds": int(self._timing.lease_duration), "renewTime": now}
         try:
@@ -222,7 +222,7 @@ class NodeStatus:
         self._is_deleted = False
         for event in node_events.cordoned(name, before, self._node):
             self._record(*event)
-        return self._node.get("status") or {}
+        return status_of(self._node)
 
     def _record(self, type: EventType, reason: str, message: str) -> None:
         self._events.event({"apiVersion": "v1", "kind": "Node", "metadata": self._node["metadata"]}, type, reason, message)
@@ -256,7 +256,7 @@ class NodeStatus:
 
     async def _status(self, before: Object) -> Object:
         facts, capacity = self._facts, self._facts.capacity()
-        reclaimed = _reclaimed(self._node.get("status") or {}) if (measured := self.reclaimed()) is None else dict(measured)
+        reclaimed = _reclaimed(status_of(self._node)) if (measured := self.reclaimed()) is None else dict(measured)
         addresses = [{"type": "InternalIP", "address": a} for a in facts.addresses]
         return {
             "addresses": [*addresses, {"type": "Hostname", "address": facts.name}],

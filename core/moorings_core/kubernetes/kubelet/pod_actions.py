@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from moorings_core.base.backoff import Backoff
 from moorings_core.base.component_helpers.restart_policy import should_restart
 from moorings_core.base.component_helpers.sidecars import is_sidecar
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 from .restart_all_containers import WAITING_TEXT
 from .runtime_pod_status import ContainerRun, RuntimePodStatus
@@ -103,7 +103,7 @@ def finished_phase(pod: Object, observed: RuntimePodStatus) -> str:
 
 def deadline_left(pod: Object, now: float) -> float | None:
     """Return the seconds until the pod has been active for too long, None where nothing limits it."""
-    seconds, start = pod["spec"].get("activeDeadlineSeconds"), (pod.get("status") or {}).get("startTime")
+    seconds, start = pod["spec"].get("activeDeadlineSeconds"), status_of(pod).get("startTime")
     if seconds is None or start is None:
         return None
     return datetime.datetime.fromisoformat(start).timestamp() + float(seconds) - now

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from moorings_core.base.component_helpers.sidecars import is_sidecar
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 from . import resize_plan, restart_all_containers
 from .pod_phase import FINAL
@@ -50,7 +50,7 @@ def conditions(
     wanted.append({"type": "PodScheduled", "status": "True"})
     wanted += [] if phase in FINAL else resize_plan.conditions(resizing)
     wanted += restart_all_containers.condition(pod, observed, phase)
-    known = {c["type"]: c for c in (pod.get("status") or {}).get("conditions") or ()}
+    known = {c["type"]: c for c in status_of(pod).get("conditions") or ()}
     generation = pod["metadata"].get("generation")
     seen = {} if generation is None else {"observedGeneration": generation}
     others = [c for t, c in known.items() if t not in OWN]
@@ -70,7 +70,7 @@ def _initialized(pod: Object, initial: Sequence[Object], regular: Sequence[Objec
         return {"type": "Initialized", "status": "True", "reason": "PodCompleted"}
     pairs = zip(pod["spec"].get("initContainers") or (), initial, strict=True)
     missing = [s["name"] for container, s in pairs if not s["started" if is_sidecar(container) else "ready"]]
-    known = (pod.get("status") or {}).get("conditions") or ()
+    known = status_of(pod).get("conditions") or ()
     was = any(c["type"] == "Initialized" and c["status"] == "True" for c in known)
     if was or not missing or any("waiting" not in s["state"] for s in regular):
         return {"type": "Initialized", "status": "True"}
@@ -92,7 +92,7 @@ def _ready(pod: Object, containers: Object) -> Object:
     gates = [gate["conditionType"] for gate in pod["spec"].get("readinessGates") or ()]
     if containers["status"] != "True" or not gates:
         return {**containers, "type": "Ready"}
-    known = {c["type"]: c["status"] for c in (pod.get("status") or {}).get("conditions") or ()}
+    known = {c["type"]: c["status"] for c in status_of(pod).get("conditions") or ()}
     closed = [_closed(gate, known.get(gate)) for gate in gates if known.get(gate) != "True"]
     if not closed:
         return {**containers, "type": "Ready"}

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 
 from moorings_core.base.monitoring.metrics import HistogramFamily, Metric
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 TYPES = {
     "containerStatuses": "container",
@@ -36,7 +36,7 @@ class PodMetrics:
 
     def values(self) -> Iterator[Metric]:
         """Yield them."""
-        running = [status for pod in self._pods() if (status := pod.get("status") or {}).get("phase") == "Running"]
+        running = [status for pod in self._pods() if (status := status_of(pod)).get("phase") == "Running"]
         alive = sum("running" in c["state"] for status in running for field in TYPES for c in status.get(field) or ())
         yield Metric("kubelet_node_name", "Always 1, with the node's name as a label", (("node", self._node),), 1, "gauge")
         yield from self.relists.samples()

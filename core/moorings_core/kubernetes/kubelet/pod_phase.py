@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 
 from moorings_core.base.component_helpers.restart_policy import should_restart
 from moorings_core.base.component_helpers.sidecars import is_sidecar, sidecars
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 from . import restart_all_containers
 
@@ -20,7 +20,7 @@ KILLED = 137
 
 def has_ended(pod: Object) -> bool:
     """Whether the API has a pod as ended: it never runs again."""
-    return (pod.get("status") or {}).get("phase") in FINAL
+    return status_of(pod).get("phase") in FINAL
 
 
 def phase(spec: Object, statuses: Mapping[str, Object], *, initialized: bool, terminated: bool) -> str:

@@ -14,7 +14,7 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.resources import RUNTIME_CLASSES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, MooringsError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, namespace_of, uid_of
 from moorings_core.ports.runtime import ImageInfo, MountSpec, Runtime, RuntimeFailure, RuntimeUnreachable, SandboxSpec
 
 from . import sandbox_seccomp
@@ -78,7 +78,7 @@ class PodStarter:
     ) -> None:
         self._client, self._runtime, self._handlers, self._images = client, runtime, handlers, images
         self._volumes, self._cgroups, self._services = volumes, cgroups, services
-        services.add_index("namespace", lambda service: (service["metadata"]["namespace"],))
+        services.add_index("namespace", lambda service: (namespace_of(service),))
         self._settings, self._events, self._secrets = settings, events, PullSecrets(client, events)
         seccomp = "RuntimeDefault" if settings.kubelet.seccomp_default else "Unconfined"
         self._place = NodeContext(str(settings.root / "seccomp"), to_int(settings.allocatable.get("memory", "0")), seccomp)
@@ -181,7 +181,7 @@ class PodStarter:
         links = self._service_links(pod)
         files, own = await asyncio.to_thread(self._files, pod, container, attempt, observed.addresses, prepared.paths)
         variables = environment(container, pod, prepared.snapshot.text, links, self._settings.allocatable, files)
-        directory = self._volumes.pod_directory(pod["metadata"]["uid"])
+        directory = self._volumes.pod_directory(uid_of(pod))
         recursive = await self._has_recursive_read_only(pod, container)
         still = read_only_volumes(pod)
         mounts, devices = await asyncio.to_thread(
@@ -258,7 +258,7 @@ class PodStarter:
 
     def _own_files(self, pod: Object, container: Object, attempt: int, addresses: Sequence[str]) -> list[MountSpec]:
         """Return the mounts of files that the agent itself writes: /etc/hosts and the termination message."""
-        directory = self._volumes.pod_directory(pod["metadata"]["uid"])
+        directory = self._volumes.pod_directory(uid_of(pod))
         directory.mkdir(parents=True, exist_ok=True)
         message = directory / "containers" / container["name"] / str(attempt)
         message.parent.mkdir(parents=True, exist_ok=True)
@@ -278,7 +278,7 @@ class PodStarter:
         return hosts
 
     def _service_links(self, pod: Object) -> dict[str, str]:
-        namespace = pod["metadata"]["namespace"]
+        namespace = namespace_of(pod)
         wanted = () if pod["spec"].get("enableServiceLinks") is False else self._services.by_index("namespace", namespace)
         master = self._services.get("kubernetes", "default")
         return service_variables([*([master] if master else []), *(s for s in wanted if s is not master)])

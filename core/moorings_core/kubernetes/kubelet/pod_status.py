@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 
 from moorings_core.base.component_helpers.qos import qos_class
 from moorings_core.base.component_helpers.sidecars import is_sidecar
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 from . import resize_plan, restart_all_containers
 from .pod_actions import ProbeView, RestartHistory
@@ -107,7 +107,7 @@ def written(seconds: float) -> str:
 
 
 def _phase(pod: Object, view: View, statuses: list[Object]) -> str:
-    old, spec, observed = (pod.get("status") or {}).get("phase"), pod["spec"], view.observed
+    old, spec, observed = status_of(pod).get("phase"), pod["spec"], view.observed
     if old in FINAL:
         return str(old)
     if view.verdict:
@@ -120,7 +120,7 @@ def _phase(pod: Object, view: View, statuses: list[Object]) -> str:
 def _container_status(container: Object, pod: Object, view: View, kind: str) -> Object:
     name = container["name"]
     run, before = view.observed.latest(name), view.observed.previous(name)
-    known: Object = next((s for s in (pod.get("status") or {}).get(kind) or () if s["name"] == name), {"state": {}})
+    known: Object = next((s for s in status_of(pod).get(kind) or () if s["name"] == name), {"state": {}})
     if run is None and before is None and "terminated" in known["state"]:
         return known  # the runtime has lost its record, as on a disk that was exchanged: what was said of the end stays true
     probe = view.probes.get(run.state.id, ProbeView()) if run else ProbeView()

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import time
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, uid_of
 
 from .pod_devices import PodDevices
 from .pod_metrics import PodMetrics
@@ -30,7 +30,7 @@ class PodStatusReporter:
 
     def generate(self, pod: Object, observed: RuntimePodStatus, *, terminated: bool = False) -> Object:
         """Return the status of a pod. terminated: nothing of it will run again."""
-        state = self._states[pod["metadata"]["uid"]]
+        state = self._states[uid_of(pod)]
         view = View(
             observed,
             state.views,

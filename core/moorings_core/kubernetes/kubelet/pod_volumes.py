@@ -10,7 +10,7 @@ from moorings_core.base.log import get_logger
 from moorings_core.client.events import EventRecorder
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, uid_of
 
 from .csi.errors import AttachLimitExceeded, VolumeHeld
 from .pod_starter import REPEAT_SECONDS, Prepared
@@ -35,7 +35,7 @@ class PodVolumes:
 
     async def prepare(self, pod: Object, state: PodState) -> Prepared:
         """Fetch what the pod refers to and make its volumes. Raises MooringsError, OSError, TimeoutError."""
-        uid = pod["metadata"]["uid"]
+        uid = uid_of(pod)
         known = self._prepared.pop(uid, None)
         if known is not None and time.monotonic() - known.at < PREPARED_SECONDS:
             return known
@@ -47,12 +47,12 @@ class PodVolumes:
 
     def keep(self, pod: Object, prepared: Prepared) -> None:
         """Use again what was prepared, as if it were new: the pod's sandbox is there only now."""
-        self._prepared[pod["metadata"]["uid"]] = replace(prepared, at=time.monotonic())
+        self._prepared[uid_of(pod)] = replace(prepared, at=time.monotonic())
 
     async def release(self, pod: Object) -> None:
         """Have the volumes of a pod whose containers are stopped looked up again before any starts. Raises OSError."""
-        self._prepared.pop(pod["metadata"]["uid"], None)
-        await self._volumes.release_subpaths(pod["metadata"]["uid"])
+        self._prepared.pop(uid_of(pod), None)
+        await self._volumes.release_subpaths(uid_of(pod))
 
     def failed(self, pod: Object, state: PodState, error: BaseException) -> float:
         """Report why `prepare` failed, and return the seconds after which to try again: more each time."""
@@ -61,7 +61,7 @@ class PodVolumes:
             self._events.event(pod, "Normal", "VolumeHeld", text, every=REPEAT_SECONDS)
             return HELD_SECONDS
         self._events.event(pod, "Warning", "FailedMount", f"Unable to attach or mount volumes: {text}", every=REPEAT_SECONDS)
-        log.warning("volume setup failed, retrying", pod=pod["metadata"]["name"], error=text)
+        log.warning("volume setup failed, retrying", pod=name_of(pod), error=text)
         if isinstance(error, AttachLimitExceeded):
             state.verdict = ("VolumeAttachmentLimitExceeded", f"Pod was rejected: {text}")
         state.mount_failures += 1
@@ -80,7 +80,7 @@ class PodVolumes:
                 await self._volumes.refresh(pod, snapshot, self._settings.allocatable)
                 state.refreshed = snapshot.asked
             except (MooringsError, OSError, TimeoutError) as error:
-                log.warning("volume refresh failed", pod=pod["metadata"]["name"], error=str(error))
+                log.warning("volume refresh failed", pod=name_of(pod), error=str(error))
         return max(state.refreshed + age - time.monotonic(), age / 20)
 
     def has_live(self, pod: Object) -> bool:

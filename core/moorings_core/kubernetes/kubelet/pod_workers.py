@@ -27,7 +27,7 @@ from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import NODES, PODS, SERVICES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, resource_version_of, status_of, uid_of
 from moorings_core.ports.runtime import ContainerState, Runtime, RuntimeFailure, RuntimeUnreachable, SandboxState
 
 from . import pod_admission, restart_all_containers, sysctls
@@ -242,7 +242,7 @@ class PodWorkers:
     def _pod_changed(self, old: Object | None, new: Object | None) -> None:
         pod = new or old
         assert pod is not None
-        uid = pod["metadata"]["uid"]
+        uid = uid_of(pod)
         if new is None:
             self._by_uid.pop(uid, None)
             self._cgroups.weights.drop(uid)
@@ -260,7 +260,7 @@ class PodWorkers:
                 self._cgroups.weights.count(new)
             if "deletionTimestamp" in new["metadata"]:
                 if old is not None and "deletionTimestamp" not in old["metadata"]:
-                    self._states[uid].deletion_version = new["metadata"]["resourceVersion"]
+                    self._states[uid].deletion_version = resource_version_of(new)
                 self._terminator.shorten(uid, deletion_grace(new))
                 self._states[uid].unwanted.set()
         self._look_at(uid)
@@ -383,11 +383,11 @@ class PodWorkers:
 
     def _is_admitted(self, pod: Object) -> bool:
         """Whether the pod was admitted, also before a restart of the agent."""
-        return self._states[pod["metadata"]["uid"]].admitted or "startTime" in (pod.get("status") or {})
+        return self._states[uid_of(pod)].admitted or "startTime" in status_of(pod)
 
     async def _advance(self, pod: Object, observed: RuntimePodStatus) -> float | None:
         """Do the next steps of a pod that is to run; return when to look again."""
-        uid, timing = pod["metadata"]["uid"], self._settings.timing
+        uid, timing = uid_of(pod), self._settings.timing
         state = self._states[uid]
         pod = self._resizer.grant(pod, state)
         self._probers.watch(pod, observed, state.probes)
@@ -426,7 +426,7 @@ class PodWorkers:
 
     async def _apply(self, pod: Object, observed: RuntimePodStatus, operations: Sequence[Operation]) -> float | None:
         """Apply operations; return the seconds after which to try again what failed, None when all went well."""
-        state = self._states[pod["metadata"]["uid"]]
+        state = self._states[uid_of(pod)]
         try:
             prepared = await self._pod_volumes.prepare(pod, state)
         except (MooringsError, OSError, TimeoutError) as error:
@@ -516,7 +516,7 @@ class PodWorkers:
         return partial(EndpointDrain(self._client, self._runtime, services, pod, observed.sandbox.id, version).wait, limit)
 
     async def _address(self, pod: Object) -> str:
-        return self._starter.address(pod, await self._observer.observe(pod["metadata"]["uid"]))
+        return self._starter.address(pod, await self._observer.observe(uid_of(pod)))
 
 
 def _cgroups(settings: PodSettings) -> PodCgroups:
@@ -536,6 +536,6 @@ def _only_own_status(old: Object, new: Object) -> bool:
 
 def _foreign(pod: Object) -> object:
     """Return what other clients write into a status: readiness gates' conditions, generated claims, the final phase of evicted pods."""
-    status = pod.get("status") or {}
+    status = status_of(pod)
     conditions, claims = status.get("conditions") or (), status.get("resourceClaimStatuses")
     return has_ended(pod), claims, {c["type"]: c["status"] for c in conditions if c["type"] not in OWN_CONDITIONS}

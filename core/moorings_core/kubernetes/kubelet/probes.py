@@ -16,7 +16,7 @@ from dataclasses import dataclass, replace
 from moorings_core.base.component_helpers.conditions import is_ready
 from moorings_core.client.events import EventRecorder
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of, uid_of
 
 from .containers import container_event, container_named
 from .handlers import HandlerResult, HandlerRunner
@@ -48,7 +48,7 @@ def reported(pod: Object, container_id: str) -> ProbeView:
 
     Source: upstream's pkg/kubelet/prober/prober_manager.go, isContainerStarted and setReadyStateOnKubeletRestart.
     """
-    status = pod.get("status") or {}
+    status = status_of(pod)
     known = (*(status.get("containerStatuses") or ()), *(status.get("initContainerStatuses") or ()))
     mine = next((c for c in known if (c.get("containerID") or "").endswith(f"://{container_id}")), None)
     if mine is None:
@@ -165,7 +165,7 @@ class ProberManager:
                 probes[container_id] = self._prober(pod, container, container_id, self._address(pod, observed))
 
     def _prober(self, pod: Object, container: Object, container_id: str, address: str) -> ContainerProbes:
-        uid = pod["metadata"]["uid"]
+        uid = uid_of(pod)
 
         async def check(probe: Object) -> HandlerResult | None:
             if uid in self._suspended:

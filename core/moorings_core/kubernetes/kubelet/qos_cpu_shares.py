@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from moorings_core.base.component_helpers.qos import qos_class
 from moorings_core.base.log import get_logger
 from moorings_core.base.values.quantity import to_int, to_milli
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, uid_of
 from moorings_core.ports.runtime import Resources
 
 from .cgroup_drivers import CgroupDriver
@@ -42,7 +42,7 @@ class QosCpuShares:
     def count(self, pod: Object) -> None:
         """Take a pod of this node in, or what it asks for now."""
         if qos_class(pod) == "Burstable":
-            self._replace(pod["metadata"]["uid"], cpu_request(pod))
+            self._replace(uid_of(pod), cpu_request(pod))
 
     def drop(self, uid: str) -> None:
         """Leave out a pod that has ended."""

@@ -14,7 +14,7 @@ from moorings_core.base.http.message import Request
 from moorings_core.client.resources import SUBJECT_ACCESS_REVIEWS, TOKEN_REVIEWS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Forbidden, Unauthorized
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 SYSTEM_MASTERS = "system:masters"
 REMEMBER_SECONDS = 10.0
@@ -72,7 +72,7 @@ class RequestAuthorizer:
         if kept is not None and kept[0] > time.monotonic():
             return kept[1]
         review = {"apiVersion": "authentication.k8s.io/v1", "kind": "TokenReview", "metadata": {}, "spec": {"token": token}}
-        status = (await self._client.create(TOKEN_REVIEWS, review)).get("status") or {}
+        status = status_of(await self._client.create(TOKEN_REVIEWS, review))
         if not status.get("authenticated"):
             raise Unauthorized(status.get("error") or "the token is not known")
         found = _as_caller(status["user"])

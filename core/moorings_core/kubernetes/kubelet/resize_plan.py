@@ -20,7 +20,7 @@ from moorings_core.base.component_helpers.resource_lists import (
     parse_resources,
     total_pod_resources,
 )
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 from moorings_core.ports.runtime import Resources
 
 from .container_spec import RESOURCES, resources
@@ -85,7 +85,7 @@ def asked(pod: Object) -> Granted:
 
 def granted_before(pod: Object) -> Granted:
     """Return what was granted a pod by what its status says; what its spec says where there is nothing yet."""
-    status = pod.get("status") or {}
+    status = status_of(pod)
     known = {s["name"]: s for f in ("containerStatuses", "initContainerStatuses") for s in status.get(f) or ()}
     return {
         name: _as_granted(wanted, known.get(name) or {}) if name else _whole_before(wanted, status) for name, wanted in asked(pod).items()
@@ -126,7 +126,7 @@ def pod_resource_status(pod: Object, resizing: ResizeState) -> Object:
 def _had(pod: Object) -> Object:
     """Return the resources of a pod as a whole: until it runs those of all its containers, then what its cgroup has."""
     kinds = {kind: total_pod_resources(pod, kind, overhead=True) for kind in ("requests", "limits")}
-    if (pod.get("status") or {}).get("phase") == "Running":
+    if status_of(pod).get("phase") == "Running":
         own = pod["spec"].get("resources") or {}
         kinds["requests"] = {n: a for n, a in kinds["requests"].items() if n in POD_LEVEL or n in (own.get("requests") or {})}
         kinds["limits"] = parse_resources(own.get("limits")) | effective_pod_limits(pod)

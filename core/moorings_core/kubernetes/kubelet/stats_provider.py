@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from moorings_core.base.monitoring.metrics import Metric, render
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, namespace_of, status_of, uid_of
 from moorings_core.ports.runtime import ContainerUsage, Runtime
 
 from .cgroups import NodeCgroup, NodeUsage
@@ -60,7 +60,7 @@ class StatsProvider:
             self._samples.append(now)
         known = (before.at, before.node.cpu) if before else (None, None)
         node = {"nodeName": self._node, **_cpu(now.at, now.node.cpu, *known), **_memory(now.at, now.node.memory, now.node.memory_stats)}
-        uids = {(p["metadata"]["namespace"], p["metadata"]["name"]): p["metadata"]["uid"] for p in self._pods()}
+        uids = {(namespace_of(p), name_of(p)): uid_of(p) for p in self._pods()}
         pods = [_pod(name, uids.get(name, ""), containers, before) for name, containers in now.by_pod().items()]
         return {"node": node, "pods": pods}
 
@@ -115,7 +115,7 @@ def _starts(pods: Iterable[Object]) -> dict[tuple[str, str, str], float]:
     """Return since when containers run, in seconds since 1970, by namespace, pod and container."""
     found: dict[tuple[str, str, str], float] = {}
     for pod in pods:
-        status, metadata = pod.get("status") or {}, pod["metadata"]
+        status, metadata = status_of(pod), pod["metadata"]
         for container in [*(status.get("containerStatuses") or ()), *(status.get("initContainerStatuses") or ())]:
             started = ((container.get("state") or {}).get("running") or {}).get("startedAt")
             if started:

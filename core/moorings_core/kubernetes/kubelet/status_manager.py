@@ -14,7 +14,7 @@ from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import PODS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, namespace_of, status_of, uid_of
 
 from .pod_conditions import is_own
 
@@ -55,9 +55,9 @@ class StatusManager:
 
     def base(self, pod: Object) -> Object:
         """Return a pod with the status to go on from: the one last wanted, with everybody else's conditions of now."""
-        latest = self._latest(pod["metadata"]["uid"]) or pod
-        status = latest.get("status") or {}
-        wanted = self._wanted.get(pod["metadata"]["uid"])
+        latest = self._latest(uid_of(pod)) or pod
+        status = status_of(latest)
+        wanted = self._wanted.get(uid_of(pod))
         if wanted is None:
             return {**pod, "status": status}
         if status.get("phase") in ("Succeeded", "Failed"):
@@ -67,10 +67,10 @@ class StatusManager:
 
     def want(self, pod: Object, status: Object) -> None:
         """Have a status written soon, if it is not the one that is there."""
-        uid, latest = pod["metadata"]["uid"], self._latest(pod["metadata"]["uid"]) or pod
+        uid, latest = uid_of(pod), self._latest(uid_of(pod)) or pod
         self._wanted[uid] = status
         written = self._written.get(uid)
-        if not _says(written.status if written else latest.get("status") or {}, status):
+        if not _says(written.status if written else status_of(latest), status):
             self._work.add(uid)
         elif written is None:
             self._written[uid] = _Written(status, latest["status"], _revision(latest))
@@ -82,14 +82,14 @@ class StatusManager:
         While a status is being written, its change may be seen before its answer: `_write` looks again.
         Source: upstream's pkg/kubelet/status/status_manager.go, needsReconcile.
         """
-        uid = pod["metadata"]["uid"]
+        uid = uid_of(pod)
         if self._is_overwritten(pod) and not self._locks[uid].locked():
             self._overwritten.add(uid)
             self._restoring.add("")
 
     async def flush(self, pod: Object) -> None:
         """Write what is wanted of a pod now. Raises ApiError."""
-        await self._write(pod["metadata"]["uid"], pod)
+        await self._write(uid_of(pod), pod)
 
     def forget(self, uid: str) -> None:
         """Drop what is kept of a pod that is gone."""
@@ -104,17 +104,17 @@ class StatusManager:
             status, written = self._wanted.get(uid), self._written.get(uid)
             if status is None or (written and status == written.status and not self._is_overwritten(self._latest(uid) or pod)):
                 return
-            name, namespace = pod["metadata"]["name"], pod["metadata"]["namespace"]
-            patch = {"metadata": {"uid": uid}, "status": _as_patch(status, (self._latest(uid) or pod).get("status") or {})}
+            name, namespace = name_of(pod), namespace_of(pod)
+            patch = {"metadata": {"uid": uid}, "status": _as_patch(status, status_of(self._latest(uid) or pod))}
             try:
                 kept = await self._client.patch(PODS, name, namespace, patch, type="strategic", subresource="status")
             except NotFound:
                 return
             except Conflict:
-                if (latest := self._latest(uid)) is None or latest["metadata"]["uid"] != uid:
+                if (latest := self._latest(uid)) is None or uid_of(latest) != uid:
                     return  # another pod has the name by now
                 raise
-            self._written[uid] = _Written(status, kept.get("status") or {}, _revision(kept))
+            self._written[uid] = _Written(status, status_of(kept), _revision(kept))
         self.restore(self._latest(uid) or pod)
 
     async def _restore(self, _: str) -> float | None:
@@ -126,7 +126,7 @@ class StatusManager:
 
     def _is_overwritten(self, pod: Object) -> bool:
         """Whether the API has another status than it kept at the last write. A final phase stays, whichever client wrote it."""
-        written, status = self._written.get(pod["metadata"]["uid"]), pod.get("status") or {}
+        written, status = self._written.get(uid_of(pod)), status_of(pod)
         if written is None or _revision(pod) <= written.revision or status.get("phase") in ("Succeeded", "Failed"):
             return False
         return not _says(status, {k: written.kept.get(k) for k in written.status} | {"conditions": _own(written.kept)})

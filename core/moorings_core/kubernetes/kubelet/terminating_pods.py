@@ -12,7 +12,7 @@ from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import PODS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, status_of, uid_of
 from moorings_core.ports.runtime import RuntimeFailure, RuntimeUnreachable
 
 from .pleg import PodLifecycleEventGenerator
@@ -60,7 +60,7 @@ class TerminatingPods:
                 self._reporter.report(pod, observed)
             observed = await self._stop(pod, observed, state, grace, drain)
         state.stop_probes()
-        uid, reason = pod["metadata"]["uid"], state.verdict[0] if state.verdict else (pod.get("status") or {}).get("reason")
+        uid, reason = uid_of(pod), state.verdict[0] if state.verdict else status_of(pod).get("reason")
         try:
             await self._release_devices(pod, observed)
             if observed.runs or not has_ended(pod):  # else whatever is known of it is said
@@ -79,16 +79,16 @@ class TerminatingPods:
         observed = await self._stop(pod, observed, state, grace, self._drain(pod, observed, grace))
         await self._release_devices(pod, observed)
         await self._reporter.report_end(pod, observed)
-        await self._terminator.end(pod["metadata"]["uid"], keep=False)
+        await self._terminator.end(uid_of(pod), keep=False)
 
     async def hold(self, pod: Object, state: PodState) -> None:
         """Stop the containers of a pod that goes on, with its grace period; they start again without a back-off.
 
         Raises ApiError, RuntimeFailure.
         """
-        observed = await self._observer.observe(pod["metadata"]["uid"])
+        observed = await self._observer.observe(uid_of(pod))
         if any(run.unknown for runs in observed.runs.values() for run in runs):
-            raise RuntimeFailure("UNKNOWN", f"the runtime can't tell whether the containers of pod {pod['metadata']['name']} run")
+            raise RuntimeFailure("UNKNOWN", f"the runtime can't tell whether the containers of pod {name_of(pod)} run")
         if not observed.running:
             return
         state.memory.replaced |= {run.state.id for run in observed.running}
@@ -112,16 +112,16 @@ class TerminatingPods:
 
     async def read_last_words(self, pod: Object, observed: RuntimePodStatus, state: PodState) -> None:
         """Read the termination messages of containers that have ended."""
-        files = self._volumes.pod_directory(pod["metadata"]["uid"]) / "containers"
+        files = self._volumes.pod_directory(uid_of(pod)) / "containers"
         await read_termination_messages(pod, observed, files, self._settings.log_directory(pod), state.messages)
 
     async def _release_devices(self, pod: Object, observed: RuntimePodStatus) -> None:
         """Unprepare claims before the last status, which lets other pods have their devices. The sandbox may hold some, too."""
         if not has_claims(pod):
             return
-        await self._terminator.end(pod["metadata"]["uid"], keep=True)
+        await self._terminator.end(uid_of(pod), keep=True)
         try:
-            await self._devices.unprepare(pod["metadata"]["uid"], pod)
+            await self._devices.unprepare(uid_of(pod), pod)
         except (MooringsError, OSError):
             self._reporter.report(pod, observed)  # it may wait long for its driver, and must not be Ready meanwhile
             raise
@@ -130,7 +130,7 @@ class TerminatingPods:
         self, pod: Object, observed: RuntimePodStatus, state: PodState, grace: float, drain: Drain | None = None
     ) -> RuntimePodStatus:
         """Stop what runs of a pod, and return what the runtime has then. Until then its readiness is followed: it may still serve."""
-        uid = pod["metadata"]["uid"]
+        uid = uid_of(pod)
         state.stop_probes("startupProbe", "livenessProbe")
         state.ending = observed
         try:

@@ -15,7 +15,7 @@ from moorings_core.base.component_helpers.sidecars import sidecars
 from moorings_core.base.supervise import until
 from moorings_core.client.events import EventRecorder
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, uid_of
 from moorings_core.ports.runtime import Runtime, RuntimeUnreachable
 
 from .cgroups import PodCgroups
@@ -66,7 +66,7 @@ class Terminator:
         """
         if not observed.running:
             return
-        uid, deadline = pod["metadata"]["uid"], _Deadline(grace)
+        uid, deadline = uid_of(pod), _Deadline(grace)
         self._deadlines[uid] = deadline
         for run in observed.running:
             container_event(self._events, pod, run.state.name, "Normal", "Killing", f"Stopping container {run.state.name}")
@@ -88,7 +88,7 @@ class Terminator:
     async def stop_one(self, pod: Object, run: ContainerRun, grace: float | None) -> None:
         """Stop one container; grace None: what the pod gives; 0: kill it."""
         seconds = float(pod["spec"].get("terminationGracePeriodSeconds", 30)) if grace is None else grace
-        uid, deadline = pod["metadata"]["uid"], _Deadline(seconds, LEAST_SECONDS if seconds else 0)
+        uid, deadline = uid_of(pod), _Deadline(seconds, LEAST_SECONDS if seconds else 0)
         self._deadlines[uid] = deadline
         try:
             await self._stop(pod, run, deadline)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of
 from moorings_core.ports.runtime import Features
 
 from .containers import containers_of
@@ -31,7 +31,7 @@ def has_apparmor() -> bool:
 def unsupported(pod: Object, features: Features, *, apparmor: bool) -> tuple[str, str] | None:
     """Return (reason, message) of why the node can't run a pod as it asks to be run, or None."""
     spec = pod["spec"]
-    if (pod["metadata"].get("labels") or {}).get(OS_LABEL, OS) != OS:
+    if labels_of(pod).get(OS_LABEL, OS) != OS:
         text = f"Failed to admit pod as the `{OS_LABEL}` label doesn't match node label"
         return "PodOSSelectorNodeLabelDoesNotMatch", text
     if (spec.get("os") or {}).get("name", OS) != OS:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from moorings_core.ports.objects import Key, Object, is_deleting, key_of
+from moorings_core.ports.objects import Key, Object, is_deleting, key_of, name_of, status_of
 
 from .default_preemption.preemption import PreemptionEvaluator
 from .placement.equivalence_class import equivalence_class
@@ -71,7 +71,7 @@ class EventHandlers:
                 return
             self._cache.update_node(new)
         elif old is not None:
-            self._cache.remove_node(old["metadata"]["name"])
+            self._cache.remove_node(name_of(old))
         self._requeuer.move_all()
 
     def _pod_changed(self, old: Object | None, new: Object | None) -> None:
@@ -159,4 +159,4 @@ class EventHandlers:
 
 
 def _nominated_node(pod: Object) -> str:
-    return (pod.get("status") or {}).get("nominatedNodeName") or ""
+    return status_of(pod).get("nominatedNodeName") or ""

@@ -19,7 +19,7 @@ import orjson
 
 from moorings_core.client.large_objects import run_in_worker_thread
 from moorings_core.client.transport import Endpoint, Pool
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, uid_of
 
 T = TypeVar("T")
 DEFAULT_TIMEOUT = 5.0
@@ -68,7 +68,7 @@ class Extender:
 
         def read(answer: Object) -> Filtered:
             found = _fields(answer)
-            listed = [each["metadata"]["name"] for each in _fields(found.get("nodes") or {}).get("items") or ()]
+            listed = [name_of(each) for each in _fields(found.get("nodes") or {}).get("items") or ()]
             passed = found["nodenames"] if self._by_name and found.get("nodenames") is not None else listed
             if unknown := set(passed) - nodes.keys():
                 raise ValueError(f"it passes the node {min(unknown)[:MAX_REASON]!r}, which it was not given")
@@ -92,7 +92,7 @@ class Extender:
         """Return the candidates that remain, their victims by UID."""
 
         def request() -> bytes:
-            shown = (lambda each: {"UID": each["metadata"]["uid"]}) if self._by_name else (lambda each: each)
+            shown = (lambda each: {"UID": uid_of(each)}) if self._by_name else (lambda each: each)
             victims = {node: {"Pods": [*map(shown, pods)], "NumPDBViolations": broken} for node, (pods, broken) in candidates.items()}
             return orjson.dumps({"Pod": pod, "NodeNameToMetaVictims" if self._by_name else "NodeNameToVictims": victims})
 

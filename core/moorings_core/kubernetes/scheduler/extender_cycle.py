@@ -13,7 +13,7 @@ from typing import TypeVar
 import numpy as np
 
 from moorings_core.base.log import get_logger
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, uid_of
 
 from .components import Components
 from .cycles.scheduling_cycle import Decision
@@ -132,7 +132,7 @@ class ExtenderCycle:
 
     def _victims(self, before: Victims, uids: Sequence[str], violations: int, lookup: Callable[[Key], Object | None]) -> Victims:
         there = self._columns.pods_at(self._columns.index[before.node]) if before.node in self._columns.index else ()
-        by_uid = {pod["metadata"]["uid"]: each for each in there if not each.nominated and (pod := lookup(each.key))}
+        by_uid = {uid_of(pod): each for each in there if not each.nominated and (pod := lookup(each.key))}
         if unknown := set(uids) - by_uid.keys():
             raise ExtenderError(f"an extender names a victim that is not on node {before.node}: {min(unknown)[:64]}")
         return replace(before, pods=[by_uid[uid] for uid in dict.fromkeys(uids)], violations=violations)

@@ -6,7 +6,7 @@ Source: AssumePod and ForgetPod of kube-scheduler's pkg/scheduler/backend/cache.
 from __future__ import annotations
 
 from moorings_core.client.large_objects import is_large
-from moorings_core.ports.objects import Key, Object, labels_of
+from moorings_core.ports.objects import Key, Object, labels_of, name_of
 
 from .framework import States
 from .placement.equivalence_class import EquivalenceClass
@@ -44,10 +44,10 @@ class SchedulerCache:
         if not self._is_live:
             return
         if is_large(node):
-            self._large_nodes.add(node["metadata"]["name"])
+            self._large_nodes.add(name_of(node))
             self.large_node_changes += 1
         else:
-            self._large_nodes.discard(node["metadata"]["name"])
+            self._large_nodes.discard(name_of(node))
         if not self._large_nodes:  # most pods need these columns: built for all nodes at once, they would hold up the event loop
             self.nodes.kinds()
             self.nodes.topology(HOSTNAME)

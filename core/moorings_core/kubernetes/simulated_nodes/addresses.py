@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import count
 
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of, uid_of
 
 FIRST_POD = 2
 
@@ -60,9 +60,9 @@ class NodeAddresses:
         """Return a pod's addresses: those that it has, else the next free ones in turn. Raises NoAddress."""
         if pod["spec"].get("hostNetwork"):
             return self.own
-        if given := (pod.get("status") or {}).get("podIPs"):
+        if given := status_of(pod).get("podIPs"):
             return [each["ip"] for each in given]
-        uid = pod["metadata"]["uid"]
+        uid = uid_of(pod)
         return self._at(self._places.get(uid) or self._hold(uid, self._next_free()))
 
     def note(self, uid: str, address: str) -> None:

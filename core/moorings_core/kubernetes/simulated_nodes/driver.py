@@ -13,7 +13,7 @@ from moorings_core.base.log import get_logger
 from moorings_core.base.time_slice import TimeSlice
 from moorings_core.ports.client import Write
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, MooringsError, NotFound
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, uid_of
 
 log = get_logger(__name__)
 BATCH = 500
@@ -125,7 +125,7 @@ class Driver:
 
     def _is_due(self, key: Key, obj: Object, step: Step) -> bool:
         if step.delay > 0:
-            now, name = time.monotonic(), f"{obj['metadata']['uid']} {step.name}"
+            now, name = time.monotonic(), f"{uid_of(obj)} {step.name}"
             due, known = self._waiting.get(key, (0, ""))
             if known != name:
                 due = now + step.delay

@@ -13,7 +13,7 @@ from moorings_core.client.resources import LEASES
 from moorings_core.ports.client import Client, Create, Update, Write
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from .clock import micro_stamp
 
@@ -70,7 +70,7 @@ class Leases:
         rest = ""
         while True:
             page = await self._client.list(LEASES, NAMESPACE, limit=PAGE, continue_=rest)
-            self._written |= {lease["metadata"]["name"]: lease for lease in page.items}
+            self._written |= {name_of(lease): lease for lease in page.items}
             if not (rest := page.continue_):
                 return
             await asyncio.sleep(0)

@@ -7,7 +7,7 @@ from functools import partial
 
 from moorings_core.client.resources import PODS
 from moorings_core.ports.client import Delete, Update, Write
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of, uid_of
 from moorings_core.ports.simulation import PodRule, Span
 
 from . import pod_status
@@ -32,7 +32,7 @@ class PodRules:
 
     def __call__(self, pod: Object, now: float) -> Step | None:
         """Return a pod's next step."""
-        metadata, status = pod["metadata"], pod.get("status") or {}
+        metadata, status = pod["metadata"], status_of(pod)
         phase, rule = status.get("phase"), self._rule(metadata)
         if "deletionTimestamp" in metadata:
             return _deletion(pod, rule, phase)
@@ -76,7 +76,7 @@ def _refresh(pod: Object, now: float) -> Sequence[Write]:
 def _exit(pod: Object, rule: PodRule, run_for: Span, now: float) -> Step:
     """Return the end of the present run, counted from its start in the status: a second later at most, since that is rounded down."""
     first, policy = pod["status"]["containerStatuses"][0], pod["spec"].get("restartPolicy", "Always")
-    run = (pod["metadata"]["uid"], first.get("restartCount", 0))
+    run = (uid_of(pod), first.get("restartCount", 0))
     code = rule.exit_code if rule.failure_rate and chance(*run, "fail") < rule.failure_rate else 0
     restarts = policy == "Always" or (policy == "OnFailure" and code != 0)
     began = first.get("state", {}).get("running", {}).get("startedAt")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from moorings_core.base.component_helpers.conditions import is_true as is_true
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 OURS = ("PodReadyToStartContainers", "Initialized", "Ready", "ContainersReady")
 
@@ -21,7 +21,7 @@ def started(pod: Object, now: str, host_ips: Sequence[str], pod_ips: Sequence[st
 
 def running(pod: Object, now: str) -> Object:
     """Return the status of a running pod. Containers that run already keep their start and their count of restarts."""
-    spec, old = pod["spec"], pod.get("status") or {}
+    spec, old = pod["spec"], status_of(pod)
     known = {each["name"]: each for field in ("initContainerStatuses", "containerStatuses") for each in old.get(field) or ()}
     ready = "" if gates_are_open(pod) else "ReadinessGatesNotReady"
     status = _with_conditions(pod, "Running", ("", "", ready, ""), now)
@@ -60,7 +60,7 @@ def gates_are_open(pod: Object) -> bool:
 
 def _with_conditions(pod: Object, phase: str, reasons: Sequence[str], now: str) -> Object:
     """Return the status in a phase. reasons: why each of OURS is false, "" where it is true."""
-    old, generation = pod.get("status") or {}, pod["metadata"].get("generation", 1)
+    old, generation = status_of(pod), pod["metadata"].get("generation", 1)
     known = {each["type"]: each for each in old.get("conditions") or ()}
     conditions = []
     for kind, reason in zip(OURS, reasons, strict=True):

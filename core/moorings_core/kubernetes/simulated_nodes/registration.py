@@ -12,7 +12,7 @@ from moorings_core.client.resources import NODES
 from moorings_core.ports.client import Client, Create, Delete, Patch, Update, Write
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, annotations_of, uid_of
 
 from .addresses import free_ranges
 from .clock import stamp
@@ -38,7 +38,7 @@ class Registration:
 
     def owns(self, node: Object) -> bool:
         """Whether a simulated Node is of this cluster file. Those of other simulators are left alone."""
-        return bool((node["metadata"].get("annotations") or {}).get(OWNER) == self._owner)
+        return bool(annotations_of(node).get(OWNER) == self._owner)
 
     def check(self, name: str) -> None:
         """Have a node compared with the cluster file."""
@@ -77,7 +77,7 @@ class Registration:
             if declared is not None:
                 log.error("node belongs to another simulator: give it another name or prefix", node=name)
             return ()
-        return (Delete(NODES, "", name, uid=node["metadata"]["uid"]),) if declared is None else _updates(node, declared)
+        return (Delete(NODES, "", name, uid=uid_of(node)),) if declared is None else _updates(node, declared)
 
     def _create(self, declared: Declared) -> Sequence[Write]:
         cidrs = self._ranges[declared.name] = self._ranges.get(declared.name) or next(self._free, ())

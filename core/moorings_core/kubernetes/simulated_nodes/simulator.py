@@ -15,7 +15,7 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS, NODES, PODS
 from moorings_core.ports.client import Client, Update, Write
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, name_of, status_of, uid_of
 from moorings_core.ports.simulation import SIMULATED
 
 from .addresses import NodeAddresses
@@ -109,7 +109,7 @@ class Simulator:
 
     def _node_changed(self, old: Object | None, new: Object | None) -> None:
         key = key_of(new or old or {})
-        if old is not None and (new is None or new["metadata"]["uid"] != old["metadata"]["uid"] or not self._registration.owns(new)):
+        if old is not None and (new is None or uid_of(new) != uid_of(old) or not self._registration.owns(new)):
             self._set_reachable(old, False)
             self._host(key.name).addresses = None
             self._registration.check(key.name)
@@ -119,13 +119,13 @@ class Simulator:
         self._node_driver.touch(key)
 
     def _take_over(self, node: Object) -> None:
-        host = self._host(node["metadata"]["name"])
+        host = self._host(name_of(node))
         host.addresses = NodeAddresses(node["spec"].get("podCIDRs") or ())
         for key in host.pods:
             _note_address(host.addresses, self._pods.items[key])
 
     def _pod_changed(self, old: Object | None, new: Object | None) -> None:
-        if old is not None and (new is None or new["metadata"]["uid"] != old["metadata"]["uid"]):
+        if old is not None and (new is None or uid_of(new) != uid_of(old)):
             self._pod_gone(old)
         if new is not None:
             host, key = self._host(new["spec"]["nodeName"]), key_of(new)
@@ -139,7 +139,7 @@ class Simulator:
         host.pods.discard(key)
         self._pod_driver.touch(key)
         if host.addresses is not None:
-            host.addresses.release(pod["metadata"]["uid"])
+            host.addresses.release(uid_of(pod))
         elif not host.pods:
             del self._hosts[pod["spec"]["nodeName"]]
 
@@ -163,13 +163,13 @@ class Simulator:
         return ()
 
     def _set_reachable(self, node: Object, reachable: bool) -> None:
-        name = node["metadata"]["name"]
+        name = name_of(node)
         host = self._host(name)
         if host.reachable == reachable:
             return
         host.reachable = reachable
         if reachable:
-            self._leases.keep(name, node["metadata"]["uid"])
+            self._leases.keep(name, uid_of(node))
         else:
             self._leases.drop(name)
         self._node_driver.touch(key_of(node))
@@ -181,11 +181,11 @@ class Simulator:
 
 
 def _note_address(addresses: NodeAddresses, pod: Object) -> None:
-    status = pod.get("status") or {}
+    status = status_of(pod)
     if status.get("phase") in ENDED:
-        addresses.release(pod["metadata"]["uid"])
+        addresses.release(uid_of(pod))
     elif address := status.get("podIP"):
-        addresses.note(pod["metadata"]["uid"], address)
+        addresses.note(uid_of(pod), address)
 
 
 def _stay_ready(node: Object, now: float) -> Step | None:

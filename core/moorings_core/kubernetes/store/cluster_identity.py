@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 
 import orjson
 
+from moorings_core.ports.objects import uid_of
 from moorings_core.ports.store import Store
 
 KEY = "core/namespaces//kube-system"
@@ -14,7 +15,7 @@ KEY = "core/namespaces//kube-system"
 async def cluster_id(store: Store) -> str:
     """Return the ID of the cluster in a store that decrypts, "" if no server has started on it. Raises StoreError."""
     record = await store.get(KEY)
-    return str(orjson.loads(record.value)["metadata"]["uid"]) if record else ""
+    return uid_of(orjson.loads(record.value)) if record else ""
 
 
 async def creation_time(store: Store) -> datetime:

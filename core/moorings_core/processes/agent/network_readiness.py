@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from moorings_core.base.component_helpers.conditions import is_ready
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 
 class NetworkReadiness:
@@ -21,7 +21,7 @@ class NetworkReadiness:
 
     def resume(self, node: Object, boot_id: str) -> None:
         """Keep a node Ready if only its agent has restarted, since its pods still have their network."""
-        reported_boot_id = ((node.get("status") or {}).get("nodeInfo") or {}).get("bootID")
+        reported_boot_id = (status_of(node).get("nodeInfo") or {}).get("bootID")
         self._has_served = reported_boot_id == boot_id and is_ready(node)
 
     def set_failure(self, reason: str) -> None:

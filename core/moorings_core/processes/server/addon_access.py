@@ -22,7 +22,7 @@ from moorings_core.kubernetes.api.requests.context import User
 from moorings_core.ports.client import Client, ClientOptions, Create, Delete, Update, Write
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, name_of, uid_of
 from moorings_core.ports.parameters import Declaration
 from moorings_core.swaps.stored_file import read_file
 
@@ -67,7 +67,7 @@ async def reconcile_access(client: Client, config: ClusterConfig) -> None:
     stored: dict[tuple[Resource, str], Object] = {}
     for resource in (CLUSTER_ROLES, CLUSTER_ROLE_BINDINGS):
         found = await client.list(resource, labels=LABEL)
-        stored |= {(resource, obj["metadata"]["name"]): obj for obj in found.items}
+        stored |= {(resource, name_of(obj)): obj for obj in found.items}
     writes = plan_access(wanted_access(with_own_user(config)), stored)
     for write, result in zip(writes, await client.commit(writes), strict=True):
         if isinstance(result, ApiError):  # another server that has started may have been faster
@@ -76,13 +76,13 @@ async def reconcile_access(client: Client, config: ClusterConfig) -> None:
 
 def wanted_access(addons: Sequence[Addon]) -> Named:
     """Return the roles and bindings that addons declare."""
-    return {(resource, obj["metadata"]["name"]): obj for addon in addons for resource, obj in _access(addon, _declared(addon))}
+    return {(resource, name_of(obj)): obj for addon in addons for resource, obj in _access(addon, _declared(addon))}
 
 
 def plan_access(wanted: Named, stored: Named) -> list[Write]:
     """Return the writes that lead from the stored roles and bindings to the wanted ones. Pure."""
     writes: list[Write] = [
-        Delete(resource, "", name, obj["metadata"]["uid"]) for (resource, name), obj in stored.items() if (resource, name) not in wanted
+        Delete(resource, "", name, uid_of(obj)) for (resource, name), obj in stored.items() if (resource, name) not in wanted
     ]
     for place, obj in wanted.items():
         if place not in stored:

@@ -11,7 +11,7 @@ from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NODES
 from moorings_core.ports.client import Client, ClientOptions
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 log = get_logger(__name__)
 RETRY_SECONDS = 1.0
@@ -24,7 +24,7 @@ def connect(kubeconfig: Path | None, user_agent: str) -> HttpClient:
 
 def internal_addresses(node: Object | None) -> tuple[str, ...]:
     """Return a Node's InternalIPs, IPv4 first."""
-    entries = ((node or {}).get("status") or {}).get("addresses") or ()
+    entries = status_of(node or {}).get("addresses") or ()
     return tuple(sorted((str(entry["address"]) for entry in entries if entry.get("type") == "InternalIP"), key=lambda text: ":" in text))
 
 

@@ -12,7 +12,7 @@ from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.network.announcements import view_of
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 from moorings_core.ports.simulation import REAL_NODES
 
 log = get_logger(__name__)
@@ -37,7 +37,7 @@ async def keep_available(context: NodeContext, is_responsible: Callable[[], Awai
 
 
 def _is_unavailable(node: Object) -> bool:
-    conditions = (node.get("status") or {}).get("conditions") or ()
+    conditions = status_of(node).get("conditions") or ()
     return any((condition["type"], condition["status"]) == (CONDITION, "True") for condition in conditions)
 
 

@@ -27,7 +27,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError, MooringsError, reason_of
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 from moorings_core.ports.runtime import CniDirectories
 from moorings_core.swaps.choice import config_of
 from moorings_core.swaps.directives import MAX_ERROR, standalone_annotation
@@ -139,7 +139,7 @@ class StandaloneNode:
         config = config_of(insert_passwords(text, await read_passwords(self._client)))
         host = self._host
         context = NodeContext(host.name, addresses, self._client, config, host.root, host.run, host.cgroup, host.cni)
-        if UNINSTALLING in (config_map["metadata"].get("annotations") or ()):
+        if UNINSTALLING in annotations_of(config_map):
             await self._uninstall(context)
             return
         self._is_uninstalled = False

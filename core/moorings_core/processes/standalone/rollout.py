@@ -8,7 +8,7 @@ from collections.abc import Collection
 
 from moorings_core.client.resources import DAEMON_SETS
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 STALL_SECONDS = 120.0
 POLL_SECONDS = 0.5
@@ -29,7 +29,7 @@ async def wait_for_rollouts(client: Client, namespace: str, names: Collection[st
 
 
 def _missing(daemon_set: Object) -> int:
-    status = daemon_set.get("status") or {}
+    status = status_of(daemon_set)
     if status.get("observedGeneration") != daemon_set["metadata"]["generation"]:
         return -1
     return int(2 * status["desiredNumberScheduled"] - status.get("updatedNumberScheduled", 0) - status.get("numberReady", 0))

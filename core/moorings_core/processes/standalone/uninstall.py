@@ -13,7 +13,7 @@ from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.gateway import RECOGNIZED
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, name_of
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.backend_swap import phase_of
 from moorings_core.swaps.choice import Section
@@ -47,24 +47,24 @@ async def uninstall(client: Client, ports: Collection[str], timeout: float, say:
     await stored_file.annotate(client, {UNINSTALLING: "true"})
     async for _ in Attempts(timeout, POLL_SECONDS):
         nodes = [node async for node in pages_of(client, NODES)]
-        remaining = {node["metadata"]["name"]: (node, work) for node in nodes if (work := _remaining_work(node, ports))}
+        remaining = {name_of(node): (node, work) for node in nodes if (work := _remaining_work(node, ports))}
         awaited = [f"{name} ({work})" for name, (node, work) in remaining.items() if is_ready(node)]
         if not awaited:
             break
     else:
         raise MooringsError(f"these nodes have not cleaned up: {some(awaited)}. Run `helm uninstall` again, or add --no-hooks")
     for node in nodes:
-        if keys := [key for key in node["metadata"].get("annotations") or () if key.startswith(OWN_ANNOTATIONS)]:
-            await client.patch(NODES, node["metadata"]["name"], "", {"metadata": {"annotations": dict.fromkeys(keys)}})
+        if keys := [key for key in annotations_of(node) if key.startswith(OWN_ANNOTATIONS)]:
+            await client.patch(NODES, name_of(node), "", {"metadata": {"annotations": dict.fromkeys(keys)}})
     say(f"not Ready, so not cleaned up: {some(remaining)}" if remaining else "all nodes are clean")
 
 
 async def _require_unused(client: Client) -> None:
-    if swaps := [swap["metadata"]["name"] for swap in (await client.list(BACKEND_SWAPS)).items if not phase_of(swap).is_final]:
+    if swaps := [name_of(swap) for swap in (await client.list(BACKEND_SWAPS)).items if not phase_of(swap).is_final]:
         raise MooringsError(f"the swap {swaps[0]} is running: wait for it, or cancel it with `kubectl delete backendswap`")
     if Section("network").read(await stored_file.read_file(client)).backend in EXTERNAL_NAMES:
         return
-    nodes = {node["metadata"]["name"] async for node in pages_of(client, NODES) if _is_taken_over(node) and is_ready(node)}
+    nodes = {name_of(node) async for node in pages_of(client, NODES) if _is_taken_over(node) and is_ready(node)}
     pods = [pod["metadata"] async for pod in pages_of(client, PODS) if pod["spec"].get("nodeName") in nodes and _is_connected(pod)]
     if pods:
         names = some([f"{metadata['namespace']}/{metadata['name']}" for metadata in pods])
@@ -81,6 +81,6 @@ def _is_connected(pod: Object) -> bool:
 
 
 def _remaining_work(node: Object, ports: Collection[str]) -> str:
-    annotations = node["metadata"].get("annotations") or {}
+    annotations = annotations_of(node)
     states = {port: annotations[standalone_annotation(port)] for port in ports if runs_standalone(node, port)}
     return "; ".join(f"{port}: {'no answer' if state == RUNNING else state}" for port, state in states.items())

@@ -21,6 +21,7 @@ from moorings_core.kubernetes.api.config_passwords import write_passwords
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict, MooringsError, NotFound
+from moorings_core.ports.objects import annotations_of, resource_version_of, uid_of
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.backend_swap import Spec
 from moorings_core.swaps.choice import Section
@@ -57,8 +58,8 @@ async def store_first(client: Client, text: str) -> None:
     shown, passwords = extract_passwords(text)
     if passwords:
         await write_passwords(client, passwords)
-    annotations = {APPLIED + port: _digest(config_map["metadata"]["uid"], Section(port).read(text).to_json()) for port in SWITCHES}
-    metadata = {"resourceVersion": config_map["metadata"]["resourceVersion"], "annotations": annotations}
+    annotations = {APPLIED + port: _digest(uid_of(config_map), Section(port).read(text).to_json()) for port in SWITCHES}
+    metadata = {"resourceVersion": resource_version_of(config_map), "annotations": annotations}
     with suppress(Conflict):  # the controller and the hook both try
         await client.patch(CONFIG_MAPS, NAME, NAMESPACE, {"metadata": metadata, "data": {FILE: shown}})
 
@@ -72,11 +73,11 @@ async def apply(client: Client, text: str, ports: Collection[str], swap: Callabl
         if (backend := Section(port).read(config_map["data"][FILE]).backend) not in EXTERNAL_NAMES:
             switch = f"{SWITCHES[port]}.enabled"
             raise MooringsError(f"{switch} is false, but nodes still use {backend}: set it to true and {port}.backend to external first")
-    await _store_fixed_settings(client, text, config_map["metadata"]["uid"])
+    await _store_fixed_settings(client, text, uid_of(config_map))
     for port in ports:
         choice = Section(port).read(text)
-        digest = _digest(config_map["metadata"]["uid"], choice.to_json())
-        if (config_map["metadata"].get("annotations") or {}).get(APPLIED + port) != digest:
+        digest = _digest(uid_of(config_map), choice.to_json())
+        if annotations_of(config_map).get(APPLIED + port) != digest:
             await swap(Spec(port=port, backend=choice.backend, parameters=choice.parameters, settings=choice.settings, replace=True))
             await stored_file.annotate(client, {APPLIED + port: digest})
 

@@ -10,7 +10,7 @@ from moorings_core.client.resources import SERVICES
 from moorings_core.ports.client import Client, Patch
 from moorings_core.ports.cloud import ready_condition
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Object, annotations_of
+from moorings_core.ports.objects import Object, annotations_of, name_of, namespace_of, status_of
 
 
 async def mark_addresses(client: Client, cloud: str) -> None:
@@ -33,12 +33,12 @@ async def unmark(client: Client) -> None:
 
 def is_served(service: Object, cloud: str) -> bool:
     """Whether a Service leaves its load balancer to a cloud. One with a class that is not the cloud's has it from another controller."""
-    conditions = {condition["type"] for condition in (service.get("status") or {}).get("conditions") or ()}
+    conditions = {condition["type"] for condition in status_of(service).get("conditions") or ()}
     return service["spec"].get("loadBalancerClass") in (None, "", f"moorings.dev/{cloud}") or ready_condition(cloud) in conditions
 
 
 def _annotated(service: Object, annotations: Object) -> Patch:
-    return Patch(SERVICES, service["metadata"]["namespace"], service["metadata"]["name"], {"metadata": {"annotations": annotations}})
+    return Patch(SERVICES, namespace_of(service), name_of(service), {"metadata": {"annotations": annotations}})
 
 
 async def _commit(client: Client, patches: Sequence[Patch]) -> None:

@@ -21,6 +21,7 @@ from moorings_core.ports.backend import Component
 from moorings_core.ports.cloud import OwnsResources
 from moorings_core.ports.cluster import CloudConfig, NetworkConfig
 from moorings_core.ports.errors import Conflict
+from moorings_core.ports.objects import resource_version_of
 from moorings_core.ports.server import ServerContext
 from moorings_core.swaps.directives import Stage
 from moorings_core.swaps.follower import Assignment, SwapFollower
@@ -92,7 +93,7 @@ class ServerClouds:
             others = [cloud for cloud in read_choice(config_map).leaving if cloud.backend != backend]
             if not others:
                 await unmark(self._client)
-            metadata = {"annotations": {LEAVING: written_list(others)}, "resourceVersion": config_map["metadata"]["resourceVersion"]}
+            metadata = {"annotations": {LEAVING: written_list(others)}, "resourceVersion": resource_version_of(config_map)}
             with suppress(Conflict):
                 await self._client.patch(CONFIG_MAPS, NAME, NAMESPACE, {"metadata": metadata})
                 return

@@ -16,7 +16,7 @@ from moorings_core.ports import dns
 from moorings_core.ports.client import Client
 from moorings_core.ports.dns import MANAGED_BY, NAME, NAMESPACE, SERVICE_NAME, SLICE_CONTROLLER, EndpointRole
 from moorings_core.ports.errors import AlreadyExists, NotFound
-from moorings_core.ports.objects import Object, is_deleting
+from moorings_core.ports.objects import Object, is_deleting, name_of, uid_of
 from moorings_core.swaps.backend_swap import SwapFailed
 
 SELECTOR = {"k8s-app": NAME}
@@ -85,7 +85,7 @@ class KubeDns:
         """
         for piece in await self._slices(SLICE_CONTROLLER):
             labels = {SERVICE_NAME: NAME, MANAGED_BY: DRAINING}
-            metadata = {"name": f"draining-{piece['metadata']['name']}", "namespace": NAMESPACE, "labels": labels}
+            metadata = {"name": f"draining-{name_of(piece)}", "namespace": NAMESPACE, "labels": labels}
             endpoints = [endpoint | {"conditions": EndpointRole.DRAINING.conditions} for endpoint in _ready_endpoints(piece)]
             with suppress(AlreadyExists):
                 await self._client.create(ENDPOINT_SLICES, piece | {"metadata": metadata, "endpoints": endpoints})
@@ -98,7 +98,7 @@ class KubeDns:
     async def delete_node_slices(self, keep: Collection[str] = ()) -> None:
         """Delete the slices of the nodes' servers, except those of the nodes in `keep`."""
         names = set(map(dns.slice_name, keep))
-        await self._delete([piece for piece in await self._slices(dns.SLICE_MANAGER) if piece["metadata"]["name"] not in names])
+        await self._delete([piece for piece in await self._slices(dns.SLICE_MANAGER) if name_of(piece) not in names])
 
     async def _delete_pod_endpoints(self) -> None:
         """Controllers leave the endpoints of a Service that has lost its selector."""
@@ -112,7 +112,7 @@ class KubeDns:
     async def _delete(self, slices: Collection[Object]) -> None:
         for piece in slices:
             with suppress(NotFound):
-                await self._client.delete(ENDPOINT_SLICES, piece["metadata"]["name"], NAMESPACE, uid=piece["metadata"]["uid"])
+                await self._client.delete(ENDPOINT_SLICES, name_of(piece), NAMESPACE, uid=uid_of(piece))
 
 
 def _ready_endpoints(piece: Object) -> list[Object]:

@@ -13,7 +13,7 @@ from moorings_core.config.backend_calls import call_backend, rehearse_create
 from moorings_core.config.backends import create, load
 from moorings_core.ports.errors import AlreadyExists, NotFound
 from moorings_core.ports.gateway import INGRESS_SERVICE, NAMESPACE, SwappableController, moves_listeners
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 from moorings_core.ports.proxy import HEALTH_PORT
 from moorings_core.ports.server import ServerContext
 from moorings_core.swaps.backend_swap import SwapFailed
@@ -150,5 +150,5 @@ async def _service(run: SwapRun, name: str) -> Object:
 
 
 def _has(service: Object, address: str) -> bool:
-    entries = ((service.get("status") or {}).get("loadBalancer") or {}).get("ingress") or ()
+    entries = (status_of(service).get("loadBalancer") or {}).get("ingress") or ()
     return any(parse_address(entry.get("ip", "")) == parse_address(address) for entry in entries)

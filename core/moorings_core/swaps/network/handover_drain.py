@@ -10,7 +10,7 @@ from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import NODES, PODS
 from moorings_core.kubernetes.controllers.controller_ref import controller_of
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object, annotations_of
+from moorings_core.ports.objects import Object, annotations_of, name_of, resource_version_of
 from moorings_core.swaps.directives import runs_port
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
@@ -63,8 +63,8 @@ async def uncordon(run: SwapRun, name: str) -> None:
 
 async def _set_cordon(run: SwapRun, node: Object, mark: str | None) -> None:
     """Raises Conflict, after which the controller repeats the step."""
-    metadata = {"resourceVersion": node["metadata"]["resourceVersion"], "annotations": {CORDONED_BY: mark}}
-    await run.client.patch(NODES, node["metadata"]["name"], "", {"metadata": metadata, "spec": {"unschedulable": True if mark else None}})
+    metadata = {"resourceVersion": resource_version_of(node), "annotations": {CORDONED_BY: mark}}
+    await run.client.patch(NODES, name_of(node), "", {"metadata": metadata, "spec": {"unschedulable": True if mark else None}})
 
 
 def is_wired(pod: Object) -> bool:

@@ -179,4 +179,4 @@ async def _create(run: SwapRun, pod: Object, seconds: float) -> Object:
 
 async def _read_again(run: SwapRun, pod: Object) -> Object:
     await asyncio.sleep(POLL_SECONDS)
-    return await run.client.get(PODS, pod["metadata"]["name"], NAMESPACE)
+    return await run.client.get(PODS, name_of(pod), NAMESPACE)

@@ -11,7 +11,7 @@ from moorings_core.client.resources import PODS, VOLUME_MOVES
 from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.losses import Waiver
-from moorings_core.ports.objects import Key, Object, annotation_of, key_of, labels_of, name_of, uid_of
+from moorings_core.ports.objects import Key, Object, annotation_of, key_of, labels_of, name_of, namespace_of, status_of, uid_of
 from moorings_core.swaps.run import SwapRun
 from moorings_core.volumes.controllers.moves.start import is_over
 from moorings_core.volumes.planning import moves
@@ -40,7 +40,7 @@ def move_spec(run: SwapRun) -> Object:
 
 def claim_of(move: Object) -> Key:
     """Return the claim of a move."""
-    return Key(move["metadata"]["namespace"], move["spec"]["claimName"])
+    return Key(namespace_of(move), move["spec"]["claimName"])
 
 
 class ClassMoves:
@@ -76,7 +76,7 @@ class ClassMoves:
 
     async def has_switched_any(self) -> bool:
         """Whether a claim has got its new volume."""
-        return any((move.get("status") or {}).get("switchTime") for move in await self._own())
+        return any(status_of(move).get("switchTime") for move in await self._own())
 
     async def _own(self) -> Sequence[Object]:
         return await listed(self._client, VOLUME_MOVES, labels=f"{SWAP}={self._mark}")
@@ -121,14 +121,14 @@ class ClassMoves:
 
     async def _wait(self, awaited: Sequence[Object]) -> list[Object]:
         """Return nothing when moves have ended, or those that are left when none makes progress."""
-        uids = {move["metadata"]["uid"] for move in awaited}
+        uids = {uid_of(move) for move in awaited}
         informer = Informer(self._client, VOLUME_MOVES)
         following = asyncio.create_task(informer.run())
         progress = None
         since = time.monotonic()
         try:
             await informer.synced()
-            while left := [move for move in informer.items.values() if move["metadata"]["uid"] in uids and not is_over(move)]:
+            while left := [move for move in informer.items.values() if uid_of(move) in uids and not is_over(move)]:
                 if progress != (progress := [_progress(move) for move in left]):
                     since = time.monotonic()
                 elif time.monotonic() - since > max(self._run.timeout, STALL_SECONDS):
@@ -148,10 +148,10 @@ def _is_namespace_gone(error: ApiError) -> bool:
 
 def _progress(move: Object) -> object:
     """A copy that has converged keeps making rounds while it waits for the pods; those don't count."""
-    sender = (move.get("status") or {}).get("sender") or {}
+    sender = status_of(move).get("sender") or {}
     is_waiting = sender.get("converged") and phase_of(move) == COPYING
     return phase_of(move), None if is_waiting else (sender.get("round"), sender.get("doneBytes"))
 
 
 def _message(move: Object) -> str:
-    return str((move.get("status") or {}).get("message") or phase_of(move))
+    return str(status_of(move).get("message") or phase_of(move))

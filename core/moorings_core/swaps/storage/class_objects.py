@@ -11,7 +11,7 @@ from moorings_core.config.storage_choice import OF_CLASS
 from moorings_core.kubernetes.api.bootstrap import DEFAULT_CLASS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object, Resource, annotations_of, labels_of
+from moorings_core.ports.objects import Object, Resource, annotations_of, labels_of, name_of
 from moorings_core.swaps.backend_swap import SwapFailed
 
 from .class_plan import CARRIED_OVER, OF_VOLUMES, differing_fields
@@ -54,7 +54,7 @@ async def find_helper(client: Client, name: str, suffix: str) -> Object | None:
 
 async def put_helper(client: Client, original: Object, suffix: str) -> Object:
     """Make a helper class a copy of another class, and return it. Raises SwapFailed, ApiError."""
-    name = original["metadata"]["name"]
+    name = name_of(original)
     metadata: Object = {"name": f"{name}-{suffix}", "labels": {_label(suffix): "true"}}
     if keys := annotations_of(original).get(class_secrets.KEYS):
         metadata["annotations"] = {class_secrets.KEYS: keys}
@@ -72,7 +72,7 @@ async def delete_helper(client: Client, name: str, suffix: str) -> None:
 
 async def put_class(client: Client, wanted: Object, replaced: Object | None) -> None:
     """Create a class, which is immutable, in place of one that makes volumes as `replaced` does. Raises SwapFailed, ApiError."""
-    name = wanted["metadata"]["name"]
+    name = name_of(wanted)
     live = await find(client, STORAGE_CLASSES, name)
     if live is not None and differing_fields(live, wanted, (*OF_VOLUMES, *OF_CLASS, *CARRIED_OVER)):
         if differing_fields(live, wanted, OF_VOLUMES) and differing_fields(live, replaced or {}, OF_VOLUMES):
@@ -104,7 +104,7 @@ async def mark_default(client: Client, name: str, *, default: bool) -> None:
 
 async def put_csi_driver(client: Client, wanted: Object) -> None:
     """Create or change a CSIDriver; attachRequired is immutable. Raises ApiError."""
-    name = wanted["metadata"]["name"]
+    name = name_of(wanted)
     live = await find(client, CSI_DRIVERS, name)
     if live is not None and live["spec"]["attachRequired"] == wanted["spec"]["attachRequired"]:
         await client.patch(CSI_DRIVERS, name, "", {"spec": {"storageCapacity": wanted["spec"]["storageCapacity"]}})

@@ -10,7 +10,7 @@ from moorings_core.base.component_helpers.storage_class import DEFAULT
 from moorings_core.config.storage_choice import OF_CLASS
 from moorings_core.kubernetes.api.bootstrap import storage_objects
 from moorings_core.ports.cluster import StorageConfig
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 
 OF_VOLUMES = ("provisioner", "parameters")
 """Fields of a StorageClass that make its volumes other ones"""
@@ -32,7 +32,7 @@ class ClassChange(NamedTuple):
             return wanted
         live = self.present["metadata"]
         annotations = {name: value for name, value in (live.get("annotations") or {}).items() if name not in DEFAULT}
-        annotations |= wanted["metadata"].get("annotations", {})
+        annotations |= annotations_of(wanted)
         metadata = wanted["metadata"] | {"labels": live.get("labels") or {}, "annotations": annotations}
         return wanted | {field: self.present[field] for field in CARRIED_OVER if self.present.get(field)} | {"metadata": metadata}
 

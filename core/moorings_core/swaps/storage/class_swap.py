@@ -17,7 +17,7 @@ from moorings_core.config.parameters import ignored, problems, uses
 from moorings_core.config.storage_choice import drivers, kept_drivers
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, uid_of
 from moorings_core.swaps import swapping
 from moorings_core.swaps.backend_swap import Options, Phase, Spec, Status, section_of, target_of
 from moorings_core.swaps.requests import create_swap, watch_swap
@@ -38,7 +38,7 @@ async def swap_spec(client: Client, name: str, backend: str, given: Mapping[str,
     stored = await client.get(CONFIG_MAPS, NAME, NAMESPACE)
     text = stored["data"][FILE]
     storage = load_text(text).storage
-    classes = {storage_class["metadata"]["name"] for storage_class in await listed(client, STORAGE_CLASSES)}
+    classes = {name_of(storage_class) for storage_class in await listed(client, STORAGE_CLASSES)}
     if name not in classes | {entry.name for entry in storage}:
         raise NoSuchThing(f"there is no StorageClass {name!r}; the cluster has {', '.join(sorted(classes)) or 'none'}")
     pool = NodeDriver(backend, drivers(storage, kept_drivers(stored)).get(backend, {})).shared
@@ -54,7 +54,7 @@ async def swap_spec(client: Client, name: str, backend: str, given: Mapping[str,
 async def swap_class(client: Client, spec: Spec, report: swapping.Say, *, wait: bool) -> None:
     """Show a new swap until it has completed; without `wait`, until it is queued or moves volumes. Raises as `watch_swap`."""
     swap = await create_swap(client, spec)
-    name = swap["metadata"]["name"]
+    name = name_of(swap)
     show = swapping.SwapProgress(spec, say)
     try:
         status = await watch_swap(client, swap, show, lambda status: moves_have_begun(status) or (not wait and _is_queued(status)))
@@ -82,7 +82,7 @@ async def swap_class(client: Client, spec: Spec, report: swapping.Say, *, wait: 
 
 async def moves_of(client: Client, swap: Object) -> list[Object]:
     """Return the moves that a swap has created, in their order. Raises ApiError."""
-    return sorted(await listed(client, VOLUME_MOVES, labels=f"{SWAP}={swap['metadata']['uid']}"), key=claim_of)
+    return sorted(await listed(client, VOLUME_MOVES, labels=f"{SWAP}={uid_of(swap)}"), key=claim_of)
 
 
 async def _show_moves(client: Client, swap: Object) -> None:

@@ -116,12 +116,12 @@ async def note_parameters(client: Client, name: str) -> None:
 async def annotate_volume(client: Client, volume: Object, annotations: dict[str, str]) -> None:
     """Annotate a volume unless it is gone. Raises ApiError."""
     with suppress(NotFound):
-        await client.patch(PERSISTENT_VOLUMES, volume["metadata"]["name"], "", {"metadata": {"annotations": annotations}})
+        await client.patch(PERSISTENT_VOLUMES, name_of(volume), "", {"metadata": {"annotations": annotations}})
 
 
 def _of_csi_driver(entry: StorageConfig, live: Object | None) -> list[str]:
     wanted = storage_objects(entry)[1][1]
-    subject = f"CSIDriver {wanted['metadata']['name']}"
+    subject = f"CSIDriver {name_of(wanted)}"
     if live is None:
         return [f"{subject} is missing"]
     fields = differing_fields(live["spec"], wanted["spec"], [field for name, field in OF_CSI_DRIVER.items() if name in entry.parameters])

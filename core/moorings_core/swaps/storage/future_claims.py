@@ -10,7 +10,7 @@ from moorings_core.kubernetes.controllers import pods
 from moorings_core.kubernetes.controllers.controller_ref import controller_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.losses import Loss, LossKind, ObjectName, Waiver
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, spec_of
 from moorings_core.volumes.controllers.moves.preflight import is_ephemeral
 from moorings_core.volumes.planning.cluster_view import listed
 
@@ -48,4 +48,4 @@ def _ephemeral_claims(pod: Object) -> Iterator[Object]:
 
 
 def _as_claim(template: Object) -> Object:
-    return {"metadata": template.get("metadata") or {}, "spec": template.get("spec") or {}}
+    return {"metadata": template.get("metadata") or {}, "spec": spec_of(template)}

@@ -19,7 +19,7 @@ from moorings_core.config import load_text
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.config.storage_choice import KEPT, kept_drivers
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Object, is_deleting, labels_of
+from moorings_core.ports.objects import Object, is_deleting, labels_of, name_of, resource_version_of
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.directives import directive_of
 from moorings_core.volumes.controllers.moves.preflight import driver_of
@@ -48,7 +48,7 @@ async def await_deletions(client: Client, name: str, since: str = "") -> None:
         async with asyncio.timeout(DELETION_SECONDS):
             for volume in await volumes_of(client, name):
                 if volume["metadata"]["creationTimestamp"] >= since and await _is_abandoned(client, volume):
-                    while await find(client, PERSISTENT_VOLUMES, volume["metadata"]["name"]):
+                    while await find(client, PERSISTENT_VOLUMES, name_of(volume)):
                         await asyncio.sleep(POLL_SECONDS)
 
 
@@ -85,7 +85,7 @@ async def drop_unused_drivers(client: Client, swap: str = "") -> Sequence[str]:
             await delete_exactly(client, STORAGE_CLASSES, storage_class)
     drivers = running(storage, kept_drivers(stored))
     kept = to_keep({name: driver for name, driver in drivers.items() if name in used}, storage)
-    metadata = {"annotations": {KEPT: json.dumps(kept) if kept else None}, "resourceVersion": stored["metadata"]["resourceVersion"]}
+    metadata = {"annotations": {KEPT: json.dumps(kept) if kept else None}, "resourceVersion": resource_version_of(stored)}
     if kept != kept_drivers(stored):
         await client.patch(CONFIG_MAPS, NAME, NAMESPACE, {"metadata": metadata})
     return sorted(driver.backend for name, driver in drivers.items() if name not in used)

@@ -12,7 +12,7 @@ from moorings_core.base.component_helpers.resource_lists import ZERO, ResourceLi
 from moorings_core.base.component_helpers.volume_marks import MOVE
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PODS, RESOURCE_QUOTAS, SECRETS
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Key, Object, key_of, name_of
+from moorings_core.ports.objects import Key, Object, key_of, name_of, status_of
 from moorings_core.swaps.node_barrier import some
 from moorings_core.volumes.controllers.mover_objects import mover_pod
 from moorings_core.volumes.controllers.moves.preflight import least_size
@@ -46,7 +46,7 @@ async def quota_refusals(client: Client, moving: Sequence[BoundClaim], class_nam
 
 
 def _shortages(quota: Object, moving: Sequence[BoundClaim], class_name: str) -> list[str]:
-    used = parse_resources((quota.get("status") or {}).get("used"))
+    used = parse_resources(status_of(quota).get("used"))
     usages = list(_usages(quota, moving, class_name))
     shortages = []
     for name, limit in sorted(parse_resources(quota["spec"].get("hard")).items()):

@@ -12,7 +12,7 @@ from moorings_core.client.resources import CSI_DRIVERS, CSI_NODES, CSI_STORAGE_C
 from moorings_core.config.storage_choice import ERROR, Drivers, backend_of, is_cloud_disks
 from moorings_core.kubernetes.controllers import conditions
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Object, labels_of
+from moorings_core.ports.objects import Object, labels_of, name_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.ports.sites import SITE
 from moorings_core.swaps.directives import has_agent
@@ -63,14 +63,14 @@ def has_capacities(storage_class: Object, capacities: Iterable[Object], nodes: I
     """Whether every Ready node has a capacity from the driver of a class. Those of an earlier class of its name may linger."""
     driver = storage_class["provisioner"]
     own = [capacity for capacity in capacities if labels_of(capacity).get(CAPACITY_DRIVER, driver) == driver]
-    has_capacity = capacity_test(own, storage_class["metadata"]["name"])
+    has_capacity = capacity_test(own, name_of(storage_class))
     return all(has_capacity(labels_of(node)) for node in nodes if has_agent(node) and conditions.is_true(node, "Ready"))
 
 
 async def _ready_nodes(client: Client) -> dict[str, Object]:
     """Return the metadata of the Ready nodes with an agent, by name."""
     return {
-        node["metadata"]["name"]: node["metadata"]
+        name_of(node): node["metadata"]
         for node in await listed(client, NODES, labels=REAL_NODES)
         if has_agent(node) and conditions.is_true(node, "Ready")
     }

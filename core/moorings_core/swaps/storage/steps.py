@@ -14,7 +14,7 @@ from functools import partial
 
 from moorings_core.client.resources import CSI_DRIVERS
 from moorings_core.config import load_text, with_storage
-from moorings_core.ports.objects import Object, annotation_of, key_of
+from moorings_core.ports.objects import Object, annotation_of, key_of, name_of
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Section
@@ -220,7 +220,7 @@ async def _return_volumes(run: SwapRun, plan: SwapPlan) -> list[str]:
         return [bound for bound in recent if annotation_of(bound.volume, SWAP) != run.uid]
 
     former = {
-        volume["metadata"]["labels"][FORMER_OF]: volume["metadata"]["name"]
+        volume["metadata"]["labels"][FORMER_OF]: name_of(volume)
         for volume in await volumes_of(run.client, plan.name)
         if is_former(volume) and annotation_of(volume, SWAP) == run.uid
     }

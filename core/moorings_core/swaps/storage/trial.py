@@ -20,7 +20,18 @@ from moorings_core.kubernetes.api.bootstrap import create_missing
 from moorings_core.kubernetes.controllers.framework import View
 from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import SELECTED_NODE
 from moorings_core.ports.errors import Forbidden
-from moorings_core.ports.objects import Key, Object, annotation_of, is_deleting, key_of, labels_of
+from moorings_core.ports.objects import (
+    Key,
+    Object,
+    annotation_of,
+    is_deleting,
+    key_of,
+    labels_of,
+    name_of,
+    namespace_of,
+    owner_references_of,
+    status_of,
+)
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.run import SwapRun
 from moorings_core.volumes.controllers.moves.preflight import Refused
@@ -111,7 +122,7 @@ async def _delete_capacities(run: SwapRun, name: str) -> None:
 async def _plan_moves(run: SwapRun, plan: SwapPlan, claims: Sequence[Key]) -> list[moves.PlannedMove]:
     policies = {"reclaimPolicy": "Delete", "volumeBindingMode": "WaitForFirstConsumer"}
     trial = await put_helper(run.client, plan.change.wanted | policies, "next")
-    name = trial["metadata"]["name"]
+    name = name_of(trial)
     await run.waiting_for(f"{plan.provisioner} to publish its capacity")
     view = await _view_with_capacities(run, trial)
     try:
@@ -183,10 +194,10 @@ async def _provision(run: SwapRun, wanted: Object) -> None:
     modes = ", ".join([wanted["spec"]["volumeMode"], *wanted["spec"]["accessModes"]])
     subject = f"a trial volume on {annotation_of(wanted, SELECTED_NODE)} ({modes}, namespace {key_of(wanted).namespace})"
     while claim := await _own_claim(run):
-        if (claim.get("status") or {}).get("phase") == "Bound":
+        if status_of(claim).get("phase") == "Bound":
             return
-        about = f"involvedObject.name={claim['metadata']['name']},type=Warning"
-        events = (await run.client.list(EVENTS, claim["metadata"]["namespace"], fields=about)).items
+        about = f"involvedObject.name={name_of(claim)},type=Warning"
+        events = (await run.client.list(EVENTS, namespace_of(claim), fields=about)).items
         if events and not annotation_of(claim, SELECTED_NODE):  # how provisioners give a claim back
             raise SwapFailed(f"{run.target.backend} has refused {subject}: {events[-1]['message']}")
         await run.waiting_for(f"{subject}: {events[-1]['message']}" if events else subject)
@@ -199,4 +210,4 @@ async def _own_claim(run: SwapRun) -> Object | None:
         return None
     key = key_of(run.state["trialClaim"])
     claim = await find(run.client, PERSISTENT_VOLUME_CLAIMS, key.name, key.namespace)
-    return claim if claim and any(owner["uid"] == run.uid for owner in claim["metadata"].get("ownerReferences") or ()) else None
+    return claim if claim and any(owner["uid"] == run.uid for owner in owner_references_of(claim)) else None

@@ -20,7 +20,7 @@ from moorings_core.kubernetes.store import active_store
 from moorings_core.kubernetes.store.active_store import ActiveStore
 from moorings_core.kubernetes.store.swap import SwappableStore, close_unused
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 from moorings_core.ports.store import Store, UnfinishedCopy, open_for_copy
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Choice, Section
@@ -139,5 +139,5 @@ class StoreSteps(ServerSteps):
         if not self._store.shared:
             return
         leases = (await client.list(LEASES, NAMESPACE, labels=API_SERVER_LEASES)).items
-        if others := sorted({lease["metadata"]["name"] for lease in leases} - {self._identity}):
+        if others := sorted({name_of(lease) for lease in leases} - {self._identity}):
             raise SwapFailed(f"other servers use the store, too: stop them and delete their leases first ({', '.join(others)})")

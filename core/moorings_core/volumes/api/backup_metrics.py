@@ -10,7 +10,7 @@ from prometheus_client.registry import Collector
 
 from moorings_core.base.component_helpers.volume_marks import GROUP
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, status_of
 
 PREFIX = "moorings_volume_backup"
 
@@ -37,4 +37,4 @@ class VolumeBackupCollector(Collector):
 
     def _statuses(self, plural: str) -> list[tuple[Key, Object]]:
         objects = (stored.object for stored in self._cache.collection(GROUP, plural).select(""))
-        return [(key_of(each), each.get("status") or {}) for each in objects]
+        return [(key_of(each), status_of(each)) for each in objects]

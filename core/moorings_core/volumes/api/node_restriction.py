@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from moorings_core.kubernetes.api.access.node_view import MutableFields, NodeView
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 
 def move(view: NodeView, operation: str, subresource: str, new: Object, old: Object) -> str:
     """Return why a node may not write a VolumeMove."""
-    status = old.get("status") or {}
+    status = status_of(old)
     own = tuple(part for side, part in (("source", "sender"), ("target", "receiver")) if (status.get(side) or {}).get("node") == view.node)
     if operation == "UPDATE" and own and MutableFields(status=own).covers(new, old):
         return ""
@@ -17,6 +17,6 @@ def move(view: NodeView, operation: str, subresource: str, new: Object, old: Obj
 
 def backup_task(view: NodeView, operation: str, subresource: str, new: Object, old: Object) -> str:
     """Return why a node may not write a VolumeBackup, a VolumeRestore or a RepositoryRequest."""
-    if operation == "UPDATE" and (old.get("status") or {}).get("node") == view.node and MutableFields(status=("mover",)).covers(new, old):
+    if operation == "UPDATE" and status_of(old).get("node") == view.node and MutableFields(status=("mover",)).covers(new, old):
         return ""
     return "may only update status.mover of the tasks that run on the node"

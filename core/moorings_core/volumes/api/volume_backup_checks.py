@@ -7,7 +7,7 @@ from moorings_core.base.component_helpers.volume_marks import GROUP, HOLD, TASK_
 from moorings_core.kubernetes.api.admission.attributes import Attributes
 from moorings_core.kubernetes.api.admission.plugin import ClusterView, PluginStep
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
-from moorings_core.ports.objects import Key, annotation_of
+from moorings_core.ports.objects import Key, annotation_of, name_of, status_of
 from moorings_core.volumes import volume_backups as backups
 from moorings_core.volumes.backup_sets import SELECTORS, selection_of
 
@@ -66,10 +66,10 @@ def protect_password(cluster: ClusterView, a: Attributes) -> None:
         return
     for stored in cluster.cache.collection(GROUP, REPOSITORIES).select(a.key.namespace):
         repository = stored.object
-        if repository["spec"]["passwordSecretName"] == a.key.name and (repository.get("status") or {}).get("id"):
+        if repository["spec"]["passwordSecretName"] == a.key.name and status_of(repository).get("id"):
             raise a.forbidden(
                 f"the backups in {repository['spec']['url']} can't be read without this password: "
-                f"keep a copy of it, then delete the BackupRepository {repository['metadata']['name']} first"
+                f"keep a copy of it, then delete the BackupRepository {name_of(repository)} first"
             )
 
 

@@ -10,7 +10,7 @@ from moorings_core.kubernetes.api.access.attributes import Attributes, forbidden
 from moorings_core.kubernetes.api.access.authorizer import UnionAuthorizer
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
 from moorings_core.kubernetes.api.requests.context import User
-from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.ports.objects import Key, Object, Resource, namespace_of, status_of
 from moorings_core.volumes import volume_backups as backups
 
 REPOSITORIES = "backuprepositories"
@@ -50,7 +50,7 @@ class VolumeBackupGuard:
 
     def _of_use(self, resource: Resource, obj: Object) -> Iterator[tuple[str, Attributes]]:
         key = backups.repository_key(obj)
-        namespace = obj["metadata"]["namespace"]
+        namespace = namespace_of(obj)
         yield "using a repository", Attributes(self.user, "get", GROUP, REPOSITORIES, namespace=key.namespace, name=key.name)
         repository = _find(self.cache, REPOSITORIES, key)
         if repository is None:
@@ -64,7 +64,7 @@ class VolumeBackupGuard:
             yield "a privileged restore", Attributes(self.user, NODE_ACCESS, GROUP, REPOSITORIES)
 
     def _of_secrets(self, repository: Object) -> Iterator[tuple[str, Attributes]]:
-        namespace = repository["metadata"]["namespace"]
+        namespace = namespace_of(repository)
         for name in backups.secret_names(repository):
             yield (
                 "using a repository",
@@ -78,8 +78,8 @@ def secrets_of_movers(cache: WatchCache, node: str, pods: Iterable[Object]) -> I
         owner = backups.task_owner(pod)
         if owner is None or not is_mover(pod):
             continue
-        task = _find(cache, TASK_PLURALS[owner["kind"]], Key(pod["metadata"]["namespace"], owner["name"]))
-        if task is None or backups.is_finished(task) or (task.get("status") or {}).get("node") != node:
+        task = _find(cache, TASK_PLURALS[owner["kind"]], Key(namespace_of(pod), owner["name"]))
+        if task is None or backups.is_finished(task) or status_of(task).get("node") != node:
             continue
         key = backups.repository_key(task)
         if (repository := _find(cache, REPOSITORIES, key)) is not None:

@@ -15,7 +15,7 @@ from moorings_core.client import resources
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.losses import Loss, LossKind, ObjectName
-from moorings_core.ports.objects import Object, name_of
+from moorings_core.ports.objects import Object, name_of, namespace_of, status_of
 from moorings_core.volumes.volume_backups import DAMAGED, OK, BackupEntry
 
 from .backup_tasks import create, follow
@@ -73,7 +73,7 @@ async def verify(client: Client, source: Source, prefix: str, percent: int, form
     else:  # a repository also counts what is not listed, such as the backups of a cluster's objects
         names = {name_of(each.repository) for each in listed}
         checked = [each for each in await repositories_of(client, source.namespace) if name_of(each) in names]
-        count = sum((each.get("status") or {}).get("damaged", 0) for each in checked)
+        count = sum(status_of(each).get("damaged", 0) for each in checked)
         count = max(count, sum(each.entry["state"] == DAMAGED for each in listed))
     if count:
         raise BackupError(f"{count} backups can't be restored completely: {AFTER_DAMAGE}")
@@ -129,7 +129,7 @@ async def search(client: Client, source: Source, request: Object) -> tuple[list[
             listed.extend(Listed(entry, repository) for entry in entries)
         except BackupError as error:
             failures.append(str(error))
-            if all(repository["metadata"]["name"] != each["metadata"]["name"] for each in known):
+            if all(name_of(repository) != name_of(each) for each in known):
                 await disconnect_unopened(client, repository)
 
     await asyncio.gather(*map(read, chosen))
@@ -137,12 +137,12 @@ async def search(client: Client, source: Source, request: Object) -> tuple[list[
 
 
 async def _request(client: Client, repository: Object, node: str, spec: Object) -> list[BackupEntry]:
-    resource, namespace = resources.REPOSITORY_REQUESTS, repository["metadata"]["namespace"]
-    spec = spec | {"repositoryName": repository["metadata"]["name"]} | ({"nodeName": node} if node else {})
+    resource, namespace = resources.REPOSITORY_REQUESTS, namespace_of(repository)
+    spec = spec | {"repositoryName": name_of(repository)} | ({"nodeName": node} if node else {})
     request = await create(client, new_object(resource, namespace, "request-", spec=spec))
     report = await follow(client, request)
     with suppress(NotFound):
-        await client.delete(resource, request["metadata"]["name"], namespace)
+        await client.delete(resource, name_of(request), namespace)
     if report.get("unlisted"):
         say(f"{repository['spec']['url']} has {report['unlisted']} older backups, which are not listed")
     return [cast("BackupEntry", OLD_AGENTS_OMIT | entry) for entry in report.get("backups") or ()]

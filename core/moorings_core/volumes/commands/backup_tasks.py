@@ -14,7 +14,7 @@ from moorings_core.client import resources
 from moorings_core.client.resources import BACKUP_TASKS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound, ServerTimeout, ServiceUnavailable
-from moorings_core.ports.objects import Object, key_of, name_of, uid_of
+from moorings_core.ports.objects import Object, key_of, name_of, namespace_of, status_of, uid_of
 from moorings_core.volumes.volume_backups import COMPLETED, is_finished
 
 from .following import POLL_SECONDS, amount, bar
@@ -86,14 +86,14 @@ async def follow(client: Client, task: Object, interval: float = POLL_SECONDS) -
 
 
 def _line(task: Object) -> str:
-    status = task.get("status") or {}
+    status = status_of(task)
     if not status or (is_finished(task) and status["phase"] != COMPLETED):
         return ""
-    return ": ".join(filter(None, (f"{task['metadata']['namespace']}/{task['spec']['claimName']}", status["phase"], status.get("message"))))
+    return ": ".join(filter(None, (f"{namespace_of(task)}/{task['spec']['claimName']}", status["phase"], status.get("message"))))
 
 
 def _show_progress(task: Object) -> None:
-    report = (task.get("status") or {}).get("mover") or {}
+    report = status_of(task).get("mover") or {}
     total, done = report.get("totalBytes", 0), report.get("doneBytes", 0)
     if total and sys.stderr.isatty() and not is_finished(task):
         sys.stderr.write(f"{CLEAR_LINE}{bar(Fraction(min(done, total), total))} of {amount(total)}"[: shutil.get_terminal_size().columns])

@@ -10,7 +10,7 @@ from moorings_core.base.terminal.progress import say
 from moorings_core.client.resources import BACKUP_SCHEDULES, VOLUME_BACKUPS
 from moorings_core.kubernetes.controllers.controller_ref import reference_to
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Object, name_of
+from moorings_core.ports.objects import Object, name_of, namespace_of, status_of
 from moorings_core.volumes import backup_sets
 from moorings_core.volumes.controllers.backups.schedules import backup_spec
 from moorings_core.volumes.volume_backups import PERIODS, schedule_problem
@@ -69,12 +69,12 @@ async def _create_backups(client: Client, namespace: str, claims: Sequence[str],
 
 async def _after_refusal(client: Client, repository: Object, address: Address) -> str:
     """Disconnect a repository that could never be opened, so that a misspelt address doesn't linger. Return advice."""
-    name, namespace = repository["metadata"]["name"], repository["metadata"]["namespace"]
-    if (repository.get("status") or {}).get("id") or address.is_name:
+    name, namespace = name_of(repository), namespace_of(repository)
+    if status_of(repository).get("id") or address.is_name:
         secret = repository["spec"].get("credentialsSecretName")
         return f"\n  its keys and certificate authority are those in Secret {namespace}/{secret}, not the environment's" if secret else ""
     schedules = (await client.list(BACKUP_SCHEDULES, namespace)).items
-    if users := [each["metadata"]["name"] for each in schedules if each["spec"]["repositoryName"] == name]:
+    if users := [name_of(each) for each in schedules if each["spec"]["repositoryName"] == name]:
         removal = (
             f"`kubectl -n {namespace} delete backupschedule {' '.join(users)}` and `kubectl -n {namespace} delete backuprepository {name}`"
         )
@@ -99,7 +99,7 @@ async def _apply_schedule(client: Client, namespace: str, spec: Object) -> Objec
         schedule = await client.create(BACKUP_SCHEDULES, new_object(BACKUP_SCHEDULES, namespace, name, spec=spec))
     keep = schedule["spec"].get("keep") or {}
     policy = ", ".join(f"{keep[period]} {period}" for period in PERIODS if period in keep) or "all backups"
-    say(f"BackupSchedule {schedule['metadata']['name']} runs at {spec['schedule']!r} and keeps {policy}")
+    say(f"BackupSchedule {name_of(schedule)} runs at {spec['schedule']!r} and keeps {policy}")
     return schedule
 
 

@@ -13,7 +13,7 @@ from moorings_core.base.terminal.progress import CLEAR_LINE, say
 from moorings_core.client.resources import EVENTS, PERSISTENT_VOLUME_CLAIMS, VOLUME_MOVES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError, NotFound, ServerTimeout, ServiceUnavailable
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, namespace_of, resource_version_of, status_of, uid_of
 from moorings_core.volumes.controllers.moves.start import is_over
 from moorings_core.volumes.controllers.moves.state import NEW, own_name
 from moorings_core.volumes.volume_moves import COMPLETED, COPYING, FAILED, HOLDING, PROVISIONING, phase_of
@@ -29,7 +29,7 @@ class MoveFailed(MooringsError):
 
 def row(move: Object, said: str = "") -> Row:
     """Return a move for people and programs. said: what the driver has last said of the new volume."""
-    status, phase = move.get("status") or {}, phase_of(move)
+    status, phase = status_of(move), phase_of(move)
     sender = status.get("sender") or {}
     total, done = sender.get("totalBytes", 0), sender.get("doneBytes", 0)
     copies = phase in (COPYING, HOLDING) and bool(sender)
@@ -62,11 +62,11 @@ def amount(count: float) -> str:
 
 async def driver_says(client: Client, move: Object) -> str:
     """Return the last warning about the new volume of a move that waits for it, or has failed without it. Raises ApiError."""
-    if phase_of(move) not in (PROVISIONING, FAILED) or ((move.get("status") or {}).get("target") or {}).get("volume"):
+    if phase_of(move) not in (PROVISIONING, FAILED) or (status_of(move).get("target") or {}).get("volume"):
         return ""
     about = f"involvedObject.name={own_name(move, NEW)},type=Warning"
-    events = (await client.list(EVENTS, move["metadata"]["namespace"], fields=about)).items
-    return str(max(events, key=lambda event: int(event["metadata"]["resourceVersion"]))["message"]) if events else ""
+    events = (await client.list(EVENTS, namespace_of(move), fields=about)).items
+    return str(max(events, key=lambda event: int(resource_version_of(event)))["message"]) if events else ""
 
 
 async def follow(client: Client, moves: Sequence[Object]) -> None:
@@ -101,11 +101,11 @@ async def _read_back(client: Client, last: Row) -> str:
 async def follow_one(client: Client, move: Object, counted: str) -> Row:
     """Show a move until it has ended, and return its last row. Raises ApiError."""
     shown, said = row(move), ""
-    uid = move["metadata"]["uid"]
+    uid = uid_of(move)
     while True:
         try:
-            move = await client.get(VOLUME_MOVES, move["metadata"]["name"], move["metadata"]["namespace"])
-            if move["metadata"]["uid"] != uid:
+            move = await client.get(VOLUME_MOVES, name_of(move), namespace_of(move))
+            if uid_of(move) != uid:
                 raise NotFound("another move has its name")
             shown = row(move, await driver_says(client, move))
         except NotFound:

@@ -15,7 +15,7 @@ from moorings_core.client.resources import NODES, PERSISTENT_VOLUMES, VOLUME_MOV
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.losses import Loss, LossKind, ObjectName
-from moorings_core.ports.objects import Key, Object, annotation_of, name_of
+from moorings_core.ports.objects import Key, Object, annotation_of, name_of, uid_of
 from moorings_core.volumes.controllers.moves.preflight import Refused
 from moorings_core.volumes.controllers.moves.start import is_over, uses_volume
 from moorings_core.volumes.planning.cluster_view import listed
@@ -67,7 +67,7 @@ async def forgetting_steps(client: Client, volumes: Sequence[Object]) -> list[Pl
 
 async def forget(client: Client, volume: Object, timeout: float) -> str:
     """Hand a former volume to its reclaim policy, and return what has become of it. Raises ApiError, Refused, SwapTimeout."""
-    name, claim = volume["metadata"]["name"], claim_of(volume)
+    name, claim = name_of(volume), claim_of(volume)
     moves = await listed(client, VOLUME_MOVES, claim.namespace)
     if refusals := _refusals(volume, moves, await listed(client, NODES) if _is_deleted(volume) else ()):
         raise Refused(refusals[0])
@@ -78,7 +78,7 @@ async def forget(client: Client, volume: Object, timeout: float) -> str:
     for move in moves:
         if is_over(move) and (move["status"].get("source") or {}).get("volume") == name:
             with suppress(NotFound):
-                await client.delete(VOLUME_MOVES, move["metadata"]["name"], claim.namespace, uid=move["metadata"]["uid"])
+                await client.delete(VOLUME_MOVES, name_of(move), claim.namespace, uid=uid_of(move))
     if volume["spec"]["persistentVolumeReclaimPolicy"] != "Delete":
         return (
             f"{name} of {claim} has the reclaim policy Retain, so it is kept with its data: `kubectl delete pv {name}` removes the object"
@@ -86,7 +86,7 @@ async def forget(client: Client, volume: Object, timeout: float) -> str:
     try:
         async with asyncio.timeout(timeout):
             with suppress(NotFound):
-                while (await client.get(PERSISTENT_VOLUMES, name))["metadata"]["uid"] == volume["metadata"]["uid"]:
+                while uid_of(await client.get(PERSISTENT_VOLUMES, name)) == uid_of(volume):
                     await asyncio.sleep(POLL_SECONDS)
     except TimeoutError:
         raise SwapTimeout(

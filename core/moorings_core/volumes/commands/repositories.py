@@ -19,7 +19,7 @@ from moorings_core.base.terminal.progress import say
 from moorings_core.client.resources import BACKUP_REPOSITORIES, SECRETS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, ApiError, Forbidden, MooringsError, NotFound
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, name_of, namespace_of, resource_version_of, status_of, uid_of
 from moorings_core.volumes import volume_backups as backups
 from moorings_core.volumes.copier.backups.job import Repository
 
@@ -74,7 +74,7 @@ async def connect(client: Client, namespace: str, address: Address, *, may_creat
     same = [each for each in known if each["spec"]["url"] == address.url and address.endpoint in ("", each["spec"].get("endpoint"))]
     if len(same) > 1:
         raise BackupError(f"several BackupRepositories have the address {address.url}: name one of {_names(same)}")
-    if same and ((same[0].get("status") or {}).get("id") or not _is_correction(address, same[0])):
+    if same and (status_of(same[0]).get("id") or not _is_correction(address, same[0])):
         await _check_password(client, same[0], address)
         await _renew_credentials(client, same[0], address)
         await _check_options(client, same[0], address)
@@ -87,15 +87,15 @@ async def disconnect_unopened(client: Client, repository: Object) -> None:
 
     An older Secret stays: it may be the last copy of the password, left by an earlier BackupRepository of this address.
     """
-    name, namespace = repository["metadata"]["name"], repository["metadata"]["namespace"]
+    name, namespace = name_of(repository), namespace_of(repository)
     with suppress(NotFound):
         current = await client.get(BACKUP_REPOSITORIES, name, namespace)
-        if not (current.get("status") or {}).get("id") and name == _name(current["spec"]["url"], current["spec"].get("endpoint", "")):
-            await client.delete(BACKUP_REPOSITORIES, name, namespace, version=current["metadata"]["resourceVersion"])
+        if not status_of(current).get("id") and name == _name(current["spec"]["url"], current["spec"].get("endpoint", "")):
+            await client.delete(BACKUP_REPOSITORIES, name, namespace, version=resource_version_of(current))
             for secret in backups.secret_names(current):
                 with suppress(NotFound):
                     metadata = (await client.get(SECRETS, secret, namespace))["metadata"]
-                    if (metadata.get("annotations") or {}).get(CREATED_FOR) == current["metadata"]["uid"]:
+                    if (metadata.get("annotations") or {}).get(CREATED_FOR) == uid_of(current):
                         await client.delete(SECRETS, secret, namespace, uid=metadata["uid"])
 
 
@@ -119,12 +119,12 @@ def local_settings(address: Address) -> Repository:
 
 async def stored_settings(client: Client, repository: Object) -> Repository:
     """Return how nodes open a repository. Raises ApiError."""
-    namespace, spec = repository["metadata"]["namespace"], repository["spec"]
+    namespace, spec = namespace_of(repository), repository["spec"]
     credentials = {}
     if secret := spec.get("credentialsSecretName"):
         keys = (backups.ACCESS_KEY, backups.SECRET_KEY, backups.SESSION_TOKEN, backups.AUTHORITY)
         credentials = {key: await _stored(client, namespace, secret, key) for key in keys}
-    identity = (repository.get("status") or {}).get("id", "")
+    identity = status_of(repository).get("id", "")
     return _settings(spec, identity, await _stored(client, namespace, spec["passwordSecretName"]), credentials)
 
 
@@ -150,14 +150,14 @@ def saved_password_file(name: str) -> Path:
 
 def discard_generated_password(repository: Object, since: float) -> None:
     """Remove the password file that this command has generated for what has turned out to be an existing repository."""
-    path = saved_password_file(repository["metadata"]["name"])
+    path = saved_password_file(name_of(repository))
     if path.exists() and path.stat().st_mtime >= since:
         path.unlink()
         say(f"{repository['spec']['url']} exists already, so the generated password is of no use: {path} is removed")
 
 
 def _named(known: list[Object], namespace: str, name: str) -> Object:
-    matching = [each for each in known if name in ("", each["metadata"]["name"])]
+    matching = [each for each in known if name in ("", name_of(each))]
     if len(matching) != 1:
         choices = f", or one of the repositories of namespace {namespace}: {_names(known)}" if known else ""
         cause = f"namespace {namespace} has no BackupRepository {name[:253]!r}; " if name else ""
@@ -166,7 +166,7 @@ def _named(known: list[Object], namespace: str, name: str) -> Object:
 
 
 def _names(repositories: list[Object]) -> str:
-    return ", ".join(f"{each['metadata']['name']} ({each['spec']['url']})" for each in repositories)
+    return ", ".join(f"{name_of(each)} ({each['spec']['url']})" for each in repositories)
 
 
 def _name(url: str, endpoint: str) -> str:
@@ -184,7 +184,7 @@ def _options_problem(address: Address) -> str:
 
 async def _check_options(client: Client, repository: Object, address: Address) -> None:
     """Refuse options that a connected repository would not use."""
-    name, namespace, spec = repository["metadata"]["name"], repository["metadata"]["namespace"], repository["spec"]
+    name, namespace, spec = name_of(repository), namespace_of(repository), repository["spec"]
     secret = spec.get("credentialsSecretName", "")
     if address.region not in ("", spec.get("region")) or address.credentials_secret not in ("", secret):
         advice = f"leave it out, or `kubectl -n {namespace} delete backuprepository {name}` first, which deletes no backup"
@@ -195,7 +195,7 @@ async def _check_options(client: Client, repository: Object, address: Address) -
 
 def _is_correction(address: Address, repository: Object) -> bool:
     """Whether the command gives new settings for a repository that an earlier command has named, and that could not be opened."""
-    is_generated = repository["metadata"]["name"] == _name(repository["spec"]["url"], repository["spec"].get("endpoint", ""))
+    is_generated = name_of(repository) == _name(repository["spec"]["url"], repository["spec"].get("endpoint", ""))
     return is_generated and bool(address.password_file or address.region or address.credentials_secret)
 
 
@@ -222,7 +222,7 @@ async def _create(client: Client, namespace: str, address: Address, replaced: Ob
         if credentials:
             await _store(client, repository, f"{name}-credentials", credentials)
     except (ApiError, BackupError):
-        await client.delete(BACKUP_REPOSITORIES, name, namespace, uid=repository["metadata"]["uid"])
+        await client.delete(BACKUP_REPOSITORIES, name, namespace, uid=uid_of(repository))
         raise
     return repository
 
@@ -265,8 +265,8 @@ def _authority(path: Path) -> str:
 
 async def _renew_credentials(client: Client, repository: Object, address: Address) -> None:
     """Keys from the environment replace stored ones only until the repository has been opened: they may be of another account."""
-    name = f"{repository['metadata']['name']}-credentials"
-    is_unopened = not (repository.get("status") or {}).get("id")
+    name = f"{name_of(repository)}-credentials"
+    is_unopened = not status_of(repository).get("id")
     if is_unopened and repository["spec"].get("credentialsSecretName") == name and (credentials := _credentials(address)):
         await _store(client, repository, name, credentials)
 
@@ -294,7 +294,7 @@ async def _earlier_password(client: Client, namespace: str, name: str) -> str:
 
 async def _check_password(client: Client, repository: Object, address: Address) -> None:
     """Refuse another password than the stored one, and store it where an interrupted command has not."""
-    name, namespace = repository["metadata"]["name"], repository["metadata"]["namespace"]
+    name, namespace = name_of(repository), namespace_of(repository)
     secret = repository["spec"]["passwordSecretName"]
     stored, given = await _stored(client, namespace, secret), _given_password(address)
     if stored and given and stored != given:
@@ -318,7 +318,7 @@ def _generate_password(name: str, address: Address) -> str:
 
 async def _store_password(client: Client, repository: Object, password: str) -> None:
     secret = repository["spec"]["passwordSecretName"]
-    stored = await _stored(client, repository["metadata"]["namespace"], secret)
+    stored = await _stored(client, namespace_of(repository), secret)
     if stored and stored != password:
         raise BackupError(f"Secret {secret} has another password for this address: leave --password-file out, or delete the Secret")
     await _store(client, repository, secret, {backups.PASSWORD: password})
@@ -327,10 +327,10 @@ async def _store_password(client: Client, repository: Object, password: str) -> 
 async def _store(client: Client, repository: Object, name: str, values: dict[str, str]) -> None:
     if values.get(backups.SESSION_TOKEN):
         say(f"warning: keys with {backups.SESSION_TOKEN} expire, and backups then fail: put permanent ones into Secret {name}")
-    namespace = repository["metadata"]["namespace"]
+    namespace = namespace_of(repository)
     data = {key: base64.b64encode(value.encode()).decode() for key, value in values.items()}
     secret = new_object(SECRETS, namespace, name, data=data)
-    secret["metadata"]["annotations"] = {CREATED_FOR: repository["metadata"]["uid"]}
+    secret["metadata"]["annotations"] = {CREATED_FOR: uid_of(repository)}
     try:
         await client.create(SECRETS, secret)
     except AlreadyExists:

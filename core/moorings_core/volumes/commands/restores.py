@@ -14,7 +14,7 @@ from moorings_core.base.values.quantity import render
 from moorings_core.client.resources import BACKUP_TASKS, PERSISTENT_VOLUME_CLAIMS, VOLUME_RESTORES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Key, Object, is_deleting, key_of, name_of, uid_of
+from moorings_core.ports.objects import Key, Object, is_deleting, key_of, name_of, namespace_of, uid_of
 from moorings_core.volumes.volume_backups import COMPLETED, OK, BackupEntry, is_finished, paths_problem, task_owner
 
 from . import latest_backups
@@ -100,7 +100,7 @@ def _new_restore(listed: Listed, namespace: str, given: Object) -> Object:
 
 async def _earlier_restore(client: Client, wanted: Object) -> Object | None:
     """Return the same restore, if it is running or has filled the claim. Raises BackupError if the claim has other data."""
-    key = Key(wanted["metadata"]["namespace"], wanted["spec"]["claimName"])
+    key = Key(namespace_of(wanted), wanted["spec"]["claimName"])
     claim = await _settled_claim(client, key)
     same = [task for task in (await client.list(VOLUME_RESTORES, key.namespace)).items if _is_same(task, wanted)]
     running = next((task for task in same if not is_finished(task)), None)

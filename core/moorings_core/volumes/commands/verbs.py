@@ -18,7 +18,7 @@ from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Forbidden, MooringsError, NotFound
 from moorings_core.ports.losses import Loss, LossKind, ObjectName
-from moorings_core.ports.objects import Key, Object, annotation_of, key_of, name_of
+from moorings_core.ports.objects import Key, Object, annotation_of, key_of, name_of, uid_of
 from moorings_core.volumes.controllers.moves.preflight import Refused, kubectl
 from moorings_core.volumes.controllers.moves.start import is_over
 from moorings_core.volumes.planning import moves
@@ -85,7 +85,7 @@ async def back(
     client: Client, claim: Key, spec: Object, *, dry_run: bool, wait: bool, any_sector_size: bool = False, preview: Preview = TEXT_PREVIEW
 ) -> None:
     """Return a claim to the volume that it had last."""
-    former = {"volumeName": (await former_volumes_of(client, claim))[-1]["metadata"]["name"]}
+    former = {"volumeName": name_of((await former_volumes_of(client, claim))[-1])}
     await move(client, claim, spec | former, dry_run=dry_run, wait=wait, any_sector_size=any_sector_size, preview=preview)
 
 
@@ -145,7 +145,7 @@ async def former_volumes_of(client: Client, claim: Key) -> list[Object]:
     """Return at least one. While a claim exists, the volumes of an earlier claim with the same name are not its own."""
     by_name = kept = await former_volumes.former_volumes(client, claim)
     with suppress(NotFound):
-        uid = (await client.get(PERSISTENT_VOLUME_CLAIMS, claim.name, claim.namespace))["metadata"]["uid"]
+        uid = uid_of(await client.get(PERSISTENT_VOLUME_CLAIMS, claim.name, claim.namespace))
         kept = [volume for volume in by_name if volume["metadata"]["labels"][FORMER_OF] == uid]
     if by_name and not kept:
         raise NoSuchThing(
@@ -165,11 +165,11 @@ def _effect_of_cancel(running: Object) -> str:
 async def _delete(client: Client, running: Sequence[Object], timeout: float) -> None:
     for other in running:
         namespace, name = key_of(other)
-        uid = other["metadata"]["uid"]
+        uid = uid_of(other)
         try:
             async with asyncio.timeout(timeout):
                 await client.delete(VOLUME_MOVES, name, namespace, uid=uid)
-                while (await client.get(VOLUME_MOVES, name, namespace))["metadata"]["uid"] == uid:
+                while uid_of(await client.get(VOLUME_MOVES, name, namespace)) == uid:
                     await asyncio.sleep(following.POLL_SECONDS)
         except NotFound:
             continue
@@ -179,7 +179,7 @@ async def _delete(client: Client, running: Sequence[Object], timeout: float) -> 
 
 def _kept(volume: Object) -> output.Row:
     claim = former_volumes.claim_of(volume)
-    about = {"former volume": volume["metadata"]["name"], "class": class_of(volume), "size": volume["spec"]["capacity"]["storage"]}
+    about = {"former volume": name_of(volume), "class": class_of(volume), "size": volume["spec"]["capacity"]["storage"]}
     return {"namespace": claim.namespace, "claim": claim.name, **about, "kept until": annotation_of(volume, KEEP_UNTIL) or NO_EXPIRY}
 
 

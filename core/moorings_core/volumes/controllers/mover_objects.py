@@ -15,7 +15,7 @@ from moorings_core.kubernetes.controllers.framework import Intent
 from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import SELECTED_NODE
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, namespace_of, uid_of
 
 # Indexes of pods
 BY_CLAIM = "claim on node"
@@ -27,13 +27,13 @@ RESOURCES = {"cpu": "10m", "memory": "32Mi"}
 
 def made_by(obj: Object) -> Iterable[str]:
     """Index function for BY_MOVE."""
-    return (f"{obj['metadata']['namespace']}/{move_of(obj)}",) if move_of(obj) else ()
+    return (f"{namespace_of(obj)}/{move_of(obj)}",) if move_of(obj) else ()
 
 
 def own_metadata(owner: Object, name: str) -> Object:
     """Return the metadata of an object that a move or a task creates."""
-    labels = {MOVE: owner["metadata"]["uid"]}
-    return {"name": name, "namespace": owner["metadata"]["namespace"], "labels": labels, "ownerReferences": [reference_to(owner)]}
+    labels = {MOVE: uid_of(owner)}
+    return {"name": name, "namespace": namespace_of(owner), "labels": labels, "ownerReferences": [reference_to(owner)]}
 
 
 def create_held_claim(metadata: Object, node: str, hold: str, spec: Object) -> Intent:

@@ -11,7 +11,7 @@ from moorings_core.base.component_helpers.volume_matching import size
 from moorings_core.base.limits import MAX_BACKUP_PASSWORD_BYTES
 from moorings_core.client.resources import BACKUP_REPOSITORIES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, SECRETS
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object, annotation_of, uid_of
+from moorings_core.ports.objects import Object, annotation_of, status_of, uid_of
 from moorings_core.volumes import volume_backups as backups
 from moorings_core.volumes.copier.backups.job import JobFailed
 
@@ -42,8 +42,8 @@ class Orders:
             raise JobFailed("SecretInvalid", f"Secret {spec['passwordSecretName']} needs the key `{backups.PASSWORD}`, with {limit}")
         credentials = await self._secret(spec["credentialsSecretName"], key.namespace) if "credentialsSecretName" in spec else {}
         return {
-            "uid": repository["metadata"]["uid"],
-            "id": (repository.get("status") or {}).get("id", ""),
+            "uid": uid_of(repository),
+            "id": status_of(repository).get("id", ""),
             "password": password,
             **{field: spec.get(field, "") for field in ("url", "endpoint", "region")},
             "access_key": credentials.get(backups.ACCESS_KEY, ""),
@@ -112,7 +112,7 @@ class Orders:
         backup_set = task.spec.get("set") or {}
         origin, order = task.side("origin"), task.side("order")
         tags = {
-            "task": task.object["metadata"]["uid"],
+            "task": uid_of(task.object),
             "namespace": task.namespace,
             "claim": task.spec["claimName"],
             "mode": volume["spec"].get("volumeMode", "Filesystem"),

@@ -9,7 +9,7 @@ from functools import partial
 from moorings_core.base.backoff import Backoff
 from moorings_core.base.polling import Attempts
 from moorings_core.ports.errors import MooringsError, reason_of
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, uid_of
 from moorings_core.volumes.copier.backups.job import JobFailed
 from moorings_core.volumes.copier.tree import root_of
 from moorings_core.volumes.volume_backups import RUNNING
@@ -96,7 +96,7 @@ class TaskMover:
 
     async def _workplace(self) -> Object:
         """Mount the volume, and return the fields of `job.Workplace`."""
-        directory = self._node.volumes.pod_directory(self._pod["metadata"]["uid"])
+        directory = self._node.volumes.pod_directory(uid_of(self._pod))
         place: Object = {"node": self._node.name, "scratch": str(directory / "restic"), "locks": str(directory.parents[1] / "backup-locks")}
         if not self._orders.volume_name():
             return place

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from moorings_core.client.resources import PERSISTENT_VOLUMES
 from moorings_core.kernel import mounts
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, uid_of
 
 from .node import MoverNode
 
@@ -17,7 +17,7 @@ async def mount(node: MoverNode, pod: Object, name: str) -> str:
 
     A ReadWriteOncePod volume that a pod has is published for no second one: the mover gets a bind mount of that pod's.
     """
-    volume, uid = await node.client.get(PERSISTENT_VOLUMES, name), pod["metadata"]["uid"]
+    volume, uid = await node.client.get(PERSISTENT_VOLUMES, name), uid_of(pod)
     if "ReadWriteOncePod" in volume["spec"]["accessModes"]:
         borrowed = node.volumes.pod_directory(uid) / f"borrowed-{name}"
         for published in await asyncio.to_thread(node.csi.mounted):

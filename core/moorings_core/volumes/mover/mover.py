@@ -7,7 +7,7 @@ from contextlib import suppress
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_MOVES
 from moorings_core.ports.errors import Conflict, MooringsError, NotFound, reason_of
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, namespace_of, uid_of
 from moorings_core.volumes.volume_backups import task_owner
 
 from .backup_tasks import TaskMover
@@ -37,21 +37,21 @@ async def end(node: MoverNode, pod: Object) -> None:
     """Start the held pods, release the volumes, and remove a deleted mover pod. Raises MooringsError, OSError."""
     metadata = pod["metadata"]
     claim = None if task_owner(pod) else await _claim_of(node, pod)
-    users = node.users(metadata["namespace"], claim["metadata"]["name"]) if claim else []
+    users = node.users(metadata["namespace"], name_of(claim)) if claim else []
     if claim and await _is_for_one_pod(node, claim):
         await node.volumes.teardown(metadata["uid"])
     # They find the new volume staged while the mover still has it. Their own workers report and repeat what fails.
-    waiting = [user["metadata"]["uid"] for user in users if "deletionTimestamp" not in user["metadata"]]
+    waiting = [uid_of(user) for user in users if "deletionTimestamp" not in user["metadata"]]
     await asyncio.gather(*map(node.pods.resume, waiting), return_exceptions=True)
     await node.volumes.teardown(metadata["uid"])
     if claim:
-        await _unpublish_former(node, claim, {user["metadata"]["uid"] for user in users})
+        await _unpublish_former(node, claim, {uid_of(user) for user in users})
     with suppress(NotFound, Conflict):
         await node.client.delete(PODS, metadata["name"], metadata["namespace"], uid=metadata["uid"], grace=0)
 
 
 async def _claim_of(node: MoverNode, pod: Object) -> Object | None:
-    namespace = pod["metadata"]["namespace"]
+    namespace = namespace_of(pod)
     try:
         move = await node.client.get(VOLUME_MOVES, WatchedMove.name_in(pod), namespace)
         return await node.client.get(PERSISTENT_VOLUME_CLAIMS, move["spec"]["claimName"], namespace)
@@ -72,7 +72,7 @@ async def _unpublish_former(node: MoverNode, claim: Object, pods: set[str]) -> N
         if published.pv != claim["spec"].get("volumeName"):
             with suppress(NotFound):
                 volume = await node.client.get(PERSISTENT_VOLUMES, published.pv)
-                if (volume["spec"].get("claimRef") or {}).get("uid") == claim["metadata"]["uid"]:
+                if (volume["spec"].get("claimRef") or {}).get("uid") == uid_of(claim):
                     await node.csi.teardown(published)
 
 
@@ -81,7 +81,7 @@ async def receive(node: MoverNode, pod: Object, move: WatchedMove) -> None:
 
     This runs on the new volume's node, if that is not the old volume's.
     """
-    own = ("/status/target/pod", pod["metadata"]["name"])
+    own = ("/status/target/pod", name_of(pod))
     try:
         path = await mount(node, pod, move.side("target")["volume"])
         order = {"receive": path, "address": node.address, "peer": move.side("source")["node"], "certificates": node.certificates}

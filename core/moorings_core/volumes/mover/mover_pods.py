@@ -8,7 +8,7 @@ from importlib import import_module
 
 from moorings_core.base.component_helpers.volume_marks import is_mover
 from moorings_core.base.supervise import ChangingComponents
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, uid_of
 
 from .node import MoverNode
 
@@ -35,10 +35,10 @@ class MoverPods:
             await movers.keep({})
 
     def _pod_changed(self, old: Object | None, new: Object | None) -> None:
-        if old is not None and self._pods.pop(old["metadata"]["uid"], None) is not None:
+        if old is not None and self._pods.pop(uid_of(old), None) is not None:
             self._changed.set()
         if new is not None and is_mover(new):
-            self._pods[new["metadata"]["uid"]] = new
+            self._pods[uid_of(new)] = new
             self._changed.set()
 
     async def _run(self, pod: Object, *, ends: bool) -> None:

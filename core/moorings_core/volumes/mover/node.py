@@ -11,7 +11,7 @@ from moorings_core.kubernetes.kubelet.csi.node_stage_publish import CsiMounter
 from moorings_core.kubernetes.kubelet.pod_workers import PodWorkers
 from moorings_core.kubernetes.kubelet.volumes.volume_manager import VolumeManager
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, namespace_of
 
 
 class MoverNode(NamedTuple):
@@ -33,4 +33,4 @@ class MoverNode(NamedTuple):
     def users(self, namespace: str, claim: str) -> list[Object]:
         """Return this node's pods that have a claim, but for movers."""
         here = self.pods.pods.items.values()
-        return [pod for pod in here if pod["metadata"]["namespace"] == namespace and claim in claims(pod) and not is_mover(pod)]
+        return [pod for pod in here if namespace_of(pod) == namespace and claim in claims(pod) and not is_mover(pod)]

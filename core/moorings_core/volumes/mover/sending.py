@@ -14,7 +14,7 @@ from contextlib import suppress
 from functools import partial
 
 from moorings_core.ports.errors import MooringsError, ServerTimeout, ServiceUnavailable, TooManyRequests, reason_of
-from moorings_core.ports.objects import Object, annotation_of
+from moorings_core.ports.objects import Object, annotation_of, resource_version_of, uid_of
 from moorings_core.volumes.copier.errors import CopyFailed, TargetFull, TargetUnfit
 from moorings_core.volumes.copier.tree import root_of
 from moorings_core.volumes.volume_moves import ANY_SECTOR_SIZE, COPYING, HOLDING
@@ -55,7 +55,7 @@ class Sender:
         await move.until(self._may_copy)
         is_first_session = not move.side("sender")
         self._said |= {name: value for name, value in move.side("sender").items() if name == "error"}
-        await move.write("sender", self._said, ("/metadata/resourceVersion", move.object["metadata"]["resourceVersion"]))
+        await move.write("sender", self._said, ("/metadata/resourceVersion", resource_version_of(move.object)))
         try:
             await (self._hold_when_asked(_no_round) if move.spec.get("discardChanges") else self._copy())
         except (MooringsError, OSError, TimeoutError) as error:
@@ -131,11 +131,11 @@ class Sender:
 
     async def _stop_pods(self) -> None:
         node, move = self._node, self._move
-        users = {pod["metadata"]["uid"] for pod in node.users(move.namespace, move.spec["claimName"])}
+        users = {uid_of(pod) for pod in node.users(move.namespace, move.spec["claimName"])}
         await asyncio.gather(*map(self._hold, users))
         volume = move.side("source")["volume"]
         while True:  # the containers of a pod that was deleted by force run on until its volumes are taken down
-            known = {pod["metadata"]["uid"] for pod in node.pods.pods.items.values()}
+            known = {uid_of(pod) for pod in node.pods.pods.items.values()}
             if not any(each.pv == volume and each.pod_uid not in known for each in await asyncio.to_thread(list, node.csi.published())):
                 return
             await asyncio.sleep(POLL_SECONDS)

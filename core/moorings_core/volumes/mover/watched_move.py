@@ -10,7 +10,7 @@ from moorings_core.base.component_helpers.volume_marks import move_of
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import BACKUP_TASKS, VOLUME_MOVES
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, namespace_of, resource_version_of, spec_of, status_of, uid_of
 from moorings_core.volumes.volume_backups import task_owner
 
 
@@ -19,7 +19,7 @@ class WatchedMove:
 
     def __init__(self, client: Client, pod: Object) -> None:
         self._client, self._uid = client, move_of(pod)
-        self.name, self.namespace = self.name_in(pod), pod["metadata"]["namespace"]
+        self.name, self.namespace = self.name_in(pod), namespace_of(pod)
         self._resource = BACKUP_TASKS[owner["kind"]] if (owner := task_owner(pod)) else VOLUME_MOVES
         self._informer = Informer(client, self._resource, self.namespace, fields=f"metadata.name={self.name}")
         self._informer.on_change(lambda old, new: self._take(new))
@@ -33,11 +33,11 @@ class WatchedMove:
 
     @property
     def spec(self) -> Object:
-        return self.object.get("spec") or {}
+        return spec_of(self.object)
 
     @property
     def status(self) -> Object:
-        return self.object.get("status") or {}
+        return status_of(self.object)
 
     def side(self, name: str) -> Object:
         """Return a part of the status."""
@@ -62,8 +62,8 @@ class WatchedMove:
         self._take(await self._client.patch(self._resource, self.name, self.namespace, patch, type="json", subresource="status"))
 
     def _take(self, found: Object | None) -> None:
-        if found is None or found["metadata"]["uid"] != self._uid:
+        if found is None or uid_of(found) != self._uid:
             self.object = {}
-        elif not self.object or int(found["metadata"]["resourceVersion"]) > int(self.object["metadata"]["resourceVersion"]):
+        elif not self.object or int(resource_version_of(found)) > int(resource_version_of(self.object)):
             self.object = found
         self._changed.set()

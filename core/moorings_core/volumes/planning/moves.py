@@ -11,7 +11,7 @@ from moorings_core.base.component_helpers.volume_matching import size
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PODS, VOLUME_MOVES
 from moorings_core.kubernetes.controllers.framework import View
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Key, Object, key_of, name_of
+from moorings_core.ports.objects import Key, Object, key_of, name_of, uid_of
 from moorings_core.volumes.controllers.mover_objects import BY_CLAIM
 from moorings_core.volumes.controllers.moves import budgets
 from moorings_core.volumes.controllers.moves.controller import OF_CLAIM
@@ -116,7 +116,7 @@ async def create(
 async def create_one(client: Client, claim: Object, spec: Object, after: Object | None, metadata: Object) -> Object:
     """Create a VolumeMove that goes with its claim. Raises ApiError."""
     key = key_of(claim)
-    owner = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "name": key.name, "uid": claim["metadata"]["uid"]}
+    owner = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "name": key.name, "uid": uid_of(claim)}
     metadata = metadata | {"generateName": f"{key.name[:50].rstrip('.-')}-", "namespace": key.namespace, "ownerReferences": [owner]}
     # Older agents compare everything only if the field says so.
     spec = {"readAll": True} | spec | ({"after": "/".join(key_of(after))} if after else {})

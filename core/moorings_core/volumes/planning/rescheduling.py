@@ -10,7 +10,7 @@ from moorings_core.client.resources import NODES, PERSISTENT_VOLUMES
 from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Key, Object, key_of, name_of
+from moorings_core.ports.objects import Key, Object, key_of, labels_of, name_of
 from moorings_core.volumes.controllers.moves.placement import MovePlan
 
 TARGET = "storage.moorings.dev/move-target"
@@ -39,7 +39,7 @@ async def refusals(client: Client, plan: MovePlan, pods: set[Key]) -> list[str]:
 
 
 def _as_target(node: Object) -> Object:
-    return node | {"metadata": node["metadata"] | {"labels": (node["metadata"].get("labels") or {}) | {TARGET: "true"}}}
+    return node | {"metadata": node["metadata"] | {"labels": {**labels_of(node), TARGET: "true"}}}
 
 
 def _moved_volume(plan: MovePlan) -> Object:

@@ -8,6 +8,7 @@ from contextlib import suppress
 
 from moorings_core.client import resources
 from moorings_core.kernel import rtnetlink
+from moorings_core.ports.objects import name_of, namespace_of
 from moorings_labs import endpoints
 from moorings_labs.access import api_objects
 from moorings_labs.lab import Lab, LabError
@@ -62,7 +63,7 @@ class AddressBook:
             for service in api_objects.list_of(self._lab, resources.SERVICES, timeout=API_SECONDS):
                 ingress = service.get("status", {}).get("loadBalancer", {}).get("ingress") or ()
                 addresses = {*service["spec"].get("clusterIPs", ()), *(entry["ip"] for entry in ingress if "ip" in entry)} - {"None"}
-                self._add(f"{service['metadata']['name']}.{service['metadata']['namespace']}.svc", *addresses)
+                self._add(f"{name_of(service)}.{namespace_of(service)}.svc", *addresses)
 
     def _add(self, name: str, *addresses: str) -> None:
         with self._lock:

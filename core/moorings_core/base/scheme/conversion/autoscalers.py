@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 import orjson
 
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, annotations_of, spec_of, status_of
 
 from . import behavior, metrics
 from .normalize import normalized
@@ -27,7 +27,7 @@ _STATUS = ("observedGeneration", "lastScaleTime", "currentReplicas", "desiredRep
 
 def from_second(scaler: Object) -> Object:
     """Return an autoscaler of version 2 as one of version 1."""
-    spec, status = scaler.get("spec") or {}, scaler.get("status") or {}
+    spec, status = spec_of(scaler), status_of(scaler)
     wanted = spec.get("metrics") or ()
     current, conditions = status.get("currentMetrics") or (), status.get("conditions") or ()
     noted: dict[str, Any] = {}
@@ -53,8 +53,8 @@ def from_second(scaler: Object) -> Object:
 
 def to_second(scaler: Object) -> Object:
     """Return an autoscaler of version 1 as one of version 2; annotations that are not valid JSON are ignored."""
-    spec, status = scaler.get("spec") or {}, scaler.get("status") or {}
-    annotations = scaler["metadata"].get("annotations") or {}
+    spec, status = spec_of(scaler), status_of(scaler)
+    annotations = annotations_of(scaler)
     made = _made(scaler, SECOND, {})
     percentage = spec.get("targetCPUUtilizationPercentage")
     own = [] if percentage is None else [_cpu(percentage)]
@@ -99,7 +99,7 @@ def _condition(condition: Object) -> Object:
     return made | {k: condition[k] for k in ("reason", "message", "observedGeneration") if condition.get(k)}
 
 
-def _objects(annotations: Object, name: str) -> Iterator[Object]:
+def _objects(annotations: Mapping[str, str], name: str) -> Iterator[Object]:
     try:
         found = orjson.loads(annotations.get(name) or "null")
     except ValueError:
@@ -108,7 +108,7 @@ def _objects(annotations: Object, name: str) -> Iterator[Object]:
         yield from (item for item in found if isinstance(item, dict))
 
 
-def _object(annotations: Object, name: str) -> Object:
+def _object(annotations: Mapping[str, str], name: str) -> Object:
     try:
         found = orjson.loads(annotations.get(name) or "null")
     except ValueError:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import copy
 from collections.abc import Iterable
 
-from moorings_core.ports.objects import Object, condition_status
+from moorings_core.ports.objects import Object, condition_status, status_of
 
 from . import crd_strategy, structural_schema
 from .crd_strategy import SPEC
@@ -13,7 +13,7 @@ from .crd_strategy import SPEC
 
 def calculate_status(crd: Object, others: Iterable[Object], now: str) -> Object:
     """Return the status that a definition should have among the others of its group; the same object where nothing changes."""
-    status = copy.deepcopy(crd.get("status") or {})
+    status = copy.deepcopy(status_of(crd))
     names, trouble = _accepted(crd, others)
     status["acceptedNames"] = names
     conditions: list[Object] = list(status.get("conditions") or ())
@@ -35,10 +35,10 @@ def _accepted(crd: Object, others: Iterable[Object]) -> tuple[Object, tuple[str,
     """Return the names a definition has, and (reason, words) where another has one that it requests."""
     taken, kinds = set[str](), set[str]()
     for other in others:
-        held = (other.get("status") or {}).get("acceptedNames") or {}
+        held = status_of(other).get("acceptedNames") or {}
         taken |= {held.get("plural", ""), held.get("singular", ""), *(held.get("shortNames") or ())} - {""}
         kinds |= {held.get("kind", ""), held.get("listKind", "")} - {""}
-    asked, had = crd["spec"]["names"], (crd.get("status") or {}).get("acceptedNames") or {}
+    asked, had = crd["spec"]["names"], status_of(crd).get("acceptedNames") or {}
     names: Object = {k: v for k, v in had.items() if v}
     trouble: tuple[str, str] | None = None
     for field, reason, used in (
@@ -93,7 +93,7 @@ def _structure(crd: Object, conditions: list[Object], now: str) -> None:
 
 def terminating(crd: Object, holds: bool, reason: str, message: str, now: str) -> Object:
     """Return the status of a definition that is being deleted, or is about to be."""
-    status = copy.deepcopy(crd.get("status") or {})
+    status = copy.deepcopy(status_of(crd))
     conditions = list(status.get("conditions") or ())
     _put(conditions, "Terminating", holds, reason, message, now)
     return {**status, "conditions": conditions}

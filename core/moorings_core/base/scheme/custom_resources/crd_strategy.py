@@ -14,7 +14,7 @@ from urllib.parse import urlsplit
 from moorings_core.base.scheme.field_errors import FieldError, Path, duplicate, forbidden, invalid, not_supported, repeats, required
 from moorings_core.base.scheme.webhook_client_config import client_config
 from moorings_core.base.values import names
-from moorings_core.ports.objects import Object, condition_status
+from moorings_core.ports.objects import Object, annotations_of, condition_status, name_of, spec_of, status_of
 
 from . import go_structs, printer_columns, pruning, structural_schema
 
@@ -50,7 +50,7 @@ def first_status(obj: Object) -> Object:
 
 def storage_versions(obj: Object) -> list[Object]:
     """Return the versions that are marked as the stored one; of a valid definition it is exactly one."""
-    return [v for v in (obj.get("spec") or {}).get("versions") or () if v.get("storage")]
+    return [v for v in spec_of(obj).get("versions") or () if v.get("storage")]
 
 
 def add_stored_versions(obj: Object) -> None:
@@ -62,17 +62,17 @@ def add_stored_versions(obj: Object) -> None:
 
 def validate_create(obj: Object) -> list[FieldError]:
     """Validate a new definition."""
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     wanted = f"{(spec.get('names') or {}).get('plural', '')}.{spec.get('group', '')}"
     found = []
     if obj["metadata"].get("name", wanted) != wanted:
-        found.append(invalid("metadata.name", obj["metadata"]["name"], 'must be spec.names.plural+"."+spec.group'))
+        found.append(invalid("metadata.name", name_of(obj), 'must be spec.names.plural+"."+spec.group'))
     return [*found, *_spec(spec), *_stored(obj), *_approval(obj, None), *_preserve(spec)]
 
 
 def validate_update(new: Object, old: Object) -> list[FieldError]:
     """Validate a changed definition."""
-    spec, was = new.get("spec") or {}, old["spec"]
+    spec, was = spec_of(new), old["spec"]
     found = [] if spec == was else list(_spec(spec, _unchanged(spec, was)))
     fixed = [("group",), ("names", "plural")]
     if condition_status(old, "Established") == "True":
@@ -311,12 +311,12 @@ def _conversion(conversion: Object, path: Path) -> Iterator[FieldError]:
 
 
 def _stored(obj: Object) -> Iterator[FieldError]:
-    path, stored = Path("status") / "storedVersions", list((obj.get("status") or {}).get("storedVersions") or ())
+    path, stored = Path("status") / "storedVersions", list(status_of(obj).get("storedVersions") or ())
     if not stored:
         yield invalid(path, None, "must have at least one stored version")
         return
     left = set(stored)
-    for version in (obj.get("spec") or {}).get("versions") or ():
+    for version in spec_of(obj).get("versions") or ():
         if version.get("storage") and version.get("name", "") not in left:
             yield invalid(path, stored, f"must have the storage version {version.get('name', '')}")
         left.discard(version.get("name", ""))
@@ -331,10 +331,10 @@ def _stored(obj: Object) -> Iterator[FieldError]:
 
 def approval(obj: Object) -> tuple[str, str] | None:
     """Return (state, words) for a definition in a group of Kubernetes' own, None for any other."""
-    group = (obj.get("spec") or {}).get("group", "")
+    group = spec_of(obj).get("group", "")
     if not any(group == own or group.endswith(f".{own}") for own in ("k8s.io", "kubernetes.io")):
         return None
-    text = (obj["metadata"].get("annotations") or {}).get(APPROVED, "")
+    text = annotations_of(obj).get(APPROVED, "")
     see = "see https://github.com/kubernetes/enhancements/pull/1111"
     if not text:
         return "missing", f'protected groups must have approval annotation "{APPROVED}", {see}'

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from moorings_core.base.values.names import label_key_complaints
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, finalizers_of
 
 STANDARD = ("orphan", "foregroundDeletion", "kubernetes")
 AVOIDED = "to avoid accidental conflicts with other finalizer writers"
@@ -13,8 +13,8 @@ AVOIDED = "to avoid accidental conflicts with other finalizer writers"
 
 def custom(new: Object, old: Object | None) -> list[str]:
     """Warn about new finalizers whose names may conflict with others."""
-    before = (old or {"metadata": {}})["metadata"].get("finalizers") or ()
-    return [text for name in sorted({*(new["metadata"].get("finalizers") or ())} - {*before}) for text in _finalizer(name)]
+    before = finalizers_of(old or {"metadata": {}})
+    return [text for name in sorted({*finalizers_of(new)} - {*before}) for text in _finalizer(name)]
 
 
 def _finalizer(name: str) -> Iterator[str]:

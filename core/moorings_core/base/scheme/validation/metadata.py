@@ -7,7 +7,7 @@ from collections.abc import Callable
 from moorings_core.base.scheme.facts import is_built_in
 from moorings_core.base.scheme.field_errors import FieldError, Path, forbidden, invalid, required
 from moorings_core.base.values import names
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, finalizers_of
 
 from .formats import named, qualified
 
@@ -68,8 +68,8 @@ def check_update(new: Object, old: Object) -> list[FieldError]:
         if new["metadata"].get(field, "") != old["metadata"].get(field, ""):
             found.append(invalid(METADATA / field, new["metadata"].get(field, ""), "field is immutable"))
     if "deletionTimestamp" in old["metadata"]:
-        known = set(old["metadata"].get("finalizers") or ())
-        added = [f for f in new["metadata"].get("finalizers") or () if f not in known]
+        known = set(finalizers_of(old))
+        added = [f for f in finalizers_of(new) if f not in known]
         if added:
             listed = ", ".join(f'"{f}"' for f in added)
             detail = f"no new finalizers can be added if the object is being deleted, found new finalizers []string{{{listed}}}"

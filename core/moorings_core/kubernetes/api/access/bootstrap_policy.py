@@ -16,7 +16,7 @@ from moorings_core.base.pki.join_token import GROUP as JOINING
 from moorings_core.ports import flows
 from moorings_core.ports.client import Create, Delete, Update, Write
 from moorings_core.ports.network import CLAIMS
-from moorings_core.ports.objects import Object, Resource, key_of
+from moorings_core.ports.objects import Object, Resource, annotations_of, key_of, uid_of
 from moorings_core.ports.sites import TUNNELS
 
 from .attributes import RBAC
@@ -155,7 +155,7 @@ def plan_reconciliation(lookup: Lookup, *, pod_groups: bool = False) -> list[Wri
         stored = lookup(resource, key.namespace, key.name)
         if stored is None:
             writes.append(Create(resource, wanted))
-        elif (stored["metadata"].get("annotations") or {}).get(AUTOUPDATE) != "false":
+        elif annotations_of(stored).get(AUTOUPDATE) != "false":
             writes += _mended(resource, stored, wanted)
     return writes
 
@@ -163,7 +163,7 @@ def plan_reconciliation(lookup: Lookup, *, pod_groups: bool = False) -> list[Wri
 def _mended(resource: Resource, stored: Object, wanted: Object) -> list[Write]:
     if "roleRef" in wanted and stored["roleRef"] != wanted["roleRef"]:
         key = key_of(stored)
-        return [Delete(resource, key.namespace, key.name, uid=stored["metadata"]["uid"]), Create(resource, wanted)]
+        return [Delete(resource, key.namespace, key.name, uid=uid_of(stored)), Create(resource, wanted)]
     metadata = dict(stored["metadata"])
     for part in ("labels", "annotations"):
         metadata[part] = {**wanted["metadata"][part], **(metadata.get(part) or {})}

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 from moorings_core.base.component_helpers import csi_secrets
 from moorings_core.base.component_helpers.storage_class import class_of
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, finalizers_of, name_of, spec_of
 
 from .node_view import INTENT, SNAPSHOT, STORAGE, NodeView
 
@@ -35,7 +35,7 @@ def _of_listings(view: NodeView, drivers: set[str]) -> Iterator[Key]:
         chosen, parameters = stored.object, stored.object.get("parameters") or {}
         if chosen["driver"] not in drivers or not _names(csi_secrets.SNAPSHOTTER_LIST, parameters):
             continue
-        for content in view.indexes.contents_by_class.find(chosen["metadata"]["name"]):
+        for content in view.indexes.contents_by_class.find(name_of(chosen)):
             try:
                 yield from filter(None, [csi_secrets.for_listing(content, parameters)] if view.has_content(content) else ())
             except ValueError:
@@ -45,7 +45,7 @@ def _of_listings(view: NodeView, drivers: set[str]) -> Iterator[Key]:
 def _of_claims(view: NodeView, drivers: set[str]) -> Iterator[Key]:
     """Yield the secrets for provisioning the claims whose selected node this is."""
     for claim in view.indexes.claims_by_node.find(view.node):
-        if claim["spec"].get("volumeName") and INTENT not in (claim["metadata"].get("finalizers") or ()):
+        if claim["spec"].get("volumeName") and INTENT not in finalizers_of(claim):
             continue
         chosen = view.find(STORAGE, "storageclasses", class_of(claim))
         if chosen.get("provisioner") not in drivers:
@@ -61,7 +61,7 @@ def _names(kind: str, parameters: Object) -> bool:
 
 
 def _drivers(view: NodeView) -> Iterator[str]:
-    spec = view.find(STORAGE, "csinodes", view.node).get("spec") or {}
+    spec = spec_of(view.find(STORAGE, "csinodes", view.node))
     for entry in spec.get("drivers") or ():
         if view.find(STORAGE, "csidrivers", entry["name"]) and view.replaces_sidecars(entry["name"]):
             yield entry["name"]

@@ -12,7 +12,7 @@ from moorings_core.base.component_helpers.pod_references import claims, config_m
 from moorings_core.kubernetes.api.cache.collection import Change
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
 from moorings_core.kubernetes.api.requests.context import User
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, annotations_of, key_of, namespace_of, spec_of, status_of
 from moorings_core.ports.sites import TUNNELS
 
 from .attributes import Attributes, Decision
@@ -177,7 +177,7 @@ class NodeAuthorizer:
             case "podcertificaterequests":
                 return bool(self._spec("certificates.k8s.io", plural, key).get("nodeName") == node)
         pods = [pod for pod in self._on(node).values() if not _is_mirror(pod)]
-        if any(key.name in _REFERENCES[plural](pod) for pod in pods if pod["metadata"]["namespace"] == key.namespace):
+        if any(key.name in _REFERENCES[plural](pod) for pod in pods if namespace_of(pod) == key.namespace):
             return True
         if plural == "secrets" and any(key in self._secrets_of_volumes(pod) for pod in pods):  # in the namespace that the volume names
             return True
@@ -192,7 +192,7 @@ class NodeAuthorizer:
         The volume has to name the claim: users write claims, which can name any volume.
         """
         for name in claims(pod):
-            place = Key(pod["metadata"]["namespace"], name)
+            place = Key(namespace_of(pod), name)
             claim = self._spec("", "persistentvolumeclaims", place)
             volume = self._spec("", "persistentvolumes", Key("", claim.get("volumeName") or ""))
             reference, csi = volume.get("claimRef") or {}, volume.get("csi") or {}
@@ -204,7 +204,7 @@ class NodeAuthorizer:
 
     def _spec(self, group: str, plural: str, key: Key) -> Object:
         stored = self._cache.collection(group, plural).get(key)
-        return {} if stored is None else stored.object.get("spec") or {}
+        return {} if stored is None else spec_of(stored.object)
 
     def _on(self, node: str) -> dict[Key, Object]:
         if not self._following:
@@ -223,7 +223,7 @@ class NodeAuthorizer:
 
     def _put(self, pod: Object) -> None:
         if node := pod["spec"].get("nodeName"):
-            self._pods.setdefault(node, {})[Key(pod["metadata"]["namespace"], pod["metadata"]["name"])] = pod
+            self._pods.setdefault(node, {})[key_of(pod)] = pod
 
 
 Check = Callable[[NodeAuthorizer, str, Attributes], "str | None"]
@@ -251,8 +251,8 @@ def _accounts(pod: Object) -> set[str]:
 
 def _resource_claims(pod: Object) -> set[str]:
     named = {claim.get("resourceClaimName", "") for claim in pod["spec"].get("resourceClaims") or ()}
-    made = {claim.get("resourceClaimName") or "" for claim in (pod.get("status") or {}).get("resourceClaimStatuses") or ()}
-    extended = ((pod.get("status") or {}).get("extendedResourceClaimStatus") or {}).get("resourceClaimName", "")
+    made = {claim.get("resourceClaimName") or "" for claim in status_of(pod).get("resourceClaimStatuses") or ()}
+    extended = (status_of(pod).get("extendedResourceClaimStatus") or {}).get("resourceClaimName", "")
     return (named | made | {extended}) - {""}
 
 
@@ -266,4 +266,4 @@ _REFERENCES: dict[str, Callable[[Object], set[str]]] = {
 
 
 def _is_mirror(pod: Object) -> bool:
-    return MIRROR in (pod["metadata"].get("annotations") or {})
+    return MIRROR in annotations_of(pod)

@@ -17,7 +17,7 @@ from moorings_core.base.component_helpers import csi_secrets
 from moorings_core.kubernetes.api.cache.collection import Change, Collection
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
 from moorings_core.ports.network import WIREGUARD_KEY
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, annotations_of, key_of, spec_of, status_of
 
 STORAGE = "storage.k8s.io"
 SNAPSHOT = "snapshot.storage.k8s.io"
@@ -44,7 +44,7 @@ class Index:
         if not self._following:
             self._following, self._collection = True, self._find()
             for stored in self._collection.select():
-                self._add(Key(stored.object["metadata"].get("namespace", ""), stored.object["metadata"]["name"]), stored.object)
+                self._add(key_of(stored.object), stored.object)
             self._collection.listeners[self._change] = None
         found = (self._collection.get(name) for name in self._names.get(key, ()))
         return [stored.object for stored in found if stored is not None]
@@ -71,7 +71,7 @@ def volume_handle(volume: Object) -> tuple[tuple[str, str], ...]:
 
 def group_handle(content: Object) -> tuple[tuple[str, str], ...]:
     """Return the driver of the content of a group snapshot, and its handle there once the driver has taken it."""
-    handle = (content.get("status") or {}).get("volumeGroupSnapshotHandle")
+    handle = status_of(content).get("volumeGroupSnapshotHandle")
     return ((content["spec"].get("driver", ""), handle),) if handle else ()
 
 
@@ -85,7 +85,7 @@ def wireguard_key(node: Object) -> bytes:
 
 def internal_ips(node: Object) -> list[str]:
     """Return the valid InternalIPs of a Node, in their order and in canonical form."""
-    entries = (node.get("status") or {}).get("addresses") or ()
+    entries = status_of(node).get("addresses") or ()
     addresses = (parse_address(str(entry.get("address"))) for entry in entries if entry.get("type") == "InternalIP")
     return [str(address) for address in addresses if address]
 
@@ -114,7 +114,7 @@ class NodeIndexes:
 
 
 def _chosen_node(claim: Object) -> list[str]:
-    node = (claim["metadata"].get("annotations") or {}).get(SELECTED_NODE)
+    node = annotations_of(claim).get(SELECTED_NODE)
     return [node] if node else []
 
 
@@ -133,7 +133,7 @@ class NodeView:
 
     def has_driver(self, driver: str) -> bool:
         """Whether a CSI driver is registered on the node."""
-        spec = self.find(STORAGE, "csinodes", self.node).get("spec") or {}
+        spec = spec_of(self.find(STORAGE, "csinodes", self.node))
         return any(entry["name"] == driver for entry in spec.get("drivers") or ())
 
     def replaces_sidecars(self, driver: str) -> bool:
@@ -165,7 +165,7 @@ class NodeView:
 
     def has_content(self, content: Object) -> bool:
         """Whether the agent of the node acts for the content of a snapshot or of a group."""
-        place = (content["metadata"].get("annotations") or {}).get(TOPOLOGY_ANNOTATION)
+        place = annotations_of(content).get(TOPOLOGY_ANNOTATION)
         return self.replaces_sidecars(content["spec"].get("driver", "")) and self.is_in(place)
 
     def _fits(self, expression: Object) -> bool:

@@ -14,7 +14,7 @@ from moorings_core.kubernetes.api.cache.collection import Change
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
 from moorings_core.kubernetes.api.offload import on_loop
 from moorings_core.kubernetes.api.requests.context import User
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, key_of, namespace_of
 
 from .attributes import RBAC, Attributes, Decision, quoted
 from .policy_rules import PolicyRule, parse
@@ -166,7 +166,7 @@ class RbacAuthorizer:
             self._add(change.new.object)
 
     def _add(self, binding: Object) -> None:
-        place = Key(binding["metadata"].get("namespace", ""), binding["metadata"]["name"])
+        place = key_of(binding)
         if len(binding.get("subjects") or ()) > MAX_INDEXED_SUBJECTS:
             self._large[place] = LargeBinding(binding)
             return
@@ -176,7 +176,7 @@ class RbacAuthorizer:
 
 def subjects(binding: Object) -> list[Subject]:
     """Return the subjects of a binding in order; an invalid one becomes a subject that matches no user."""
-    namespace = binding["metadata"].get("namespace", "")
+    namespace = namespace_of(binding)
     return [_subject(subject, namespace) for subject in binding.get("subjects") or ()]
 
 

@@ -21,7 +21,7 @@ from moorings_core.kubernetes.api.cache.collection import Stored
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
 from moorings_core.kubernetes.api.collectors import CounterCollector
 from moorings_core.kubernetes.api.requests.context import Context, User
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, is_deleting, labels_of, uid_of
 
 from .rbac import ACCOUNT
 
@@ -174,7 +174,7 @@ class ServiceAccountTokens:
         if claims.get("sub") != f"{ACCOUNT}{namespace}:{account}":
             raise TokenRejected("sub claim is invalid")
         stored = self._cache.collection("", "secrets").get(Key(namespace, name))
-        if stored is None or stored.object["metadata"].get("deletionTimestamp"):
+        if stored is None or is_deleting(stored.object):
             raise TokenRejected("Token has been invalidated")
         secret = stored.object
         kept = (secret.get("data") or {}).get("token", "")
@@ -182,7 +182,7 @@ class ServiceAccountTokens:
             raise TokenRejected("Token does not match server's copy")
         self._check_account(namespace, {"name": account, "uid": uid})
         self.on_legacy_token_use(secret)
-        if (secret["metadata"].get("labels") or {}).get(INVALID_SINCE):
+        if labels_of(secret).get(INVALID_SINCE):
             context.annotate(f"{AUDIT}legacy-token-invalidated", f"{name}/{namespace}")
             raise TokenRejected(
                 f"the token in secret {namespace}/{name} for service account {namespace}/{account} has been marked invalid. Use tokens "
@@ -226,7 +226,7 @@ class ServiceAccountTokens:
         stored = self._cache.collection("", "serviceaccounts").get(Key(namespace, name))
         if stored is None:
             raise TokenRejected(f'serviceaccounts "{name}" not found')
-        uid = stored.object["metadata"]["uid"]
+        uid = uid_of(stored.object)
         if uid != reference.get("uid"):
             raise TokenRejected(f"service account UID ({uid}) does not match claim ({reference.get('uid', '')})")
         if _is_gone(stored):
@@ -236,7 +236,7 @@ class ServiceAccountTokens:
         stored = self._cache.collection("", plural).get(key)
         if stored is None or _is_gone(stored):
             raise TokenRejected("service account token has been invalidated")
-        have = stored.object["metadata"]["uid"]
+        have = uid_of(stored.object)
         if have != uid:
             raise TokenRejected(f"{kind} UID ({have}) does not match service account {kind} ref claim ({uid or ''})")
 

@@ -17,7 +17,7 @@ from moorings_core.kubernetes.api.access.attributes import Attributes, forbidden
 from moorings_core.kubernetes.api.access.authorizer import UnionAuthorizer
 from moorings_core.kubernetes.api.access.node_authorizer import PREFIX, node_of
 from moorings_core.kubernetes.api.requests.context import MASTERS, User
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, spec_of, status_of
 
 GROUP = "certificates.k8s.io"
 REQUESTS = "certificatesigningrequests"
@@ -43,14 +43,12 @@ class CertificateSigningGuard:
 
     def _request(self, operation: str, subresource: str, new: Object, old: Object | None) -> str:
         if operation == "CREATE":
-            new["spec"] = {k: v for k, v in (new.get("spec") or {}).items() if k not in ("username", "uid", "groups", "extra")} | _asker(
-                self.user
-            )
+            new["spec"] = {k: v for k, v in spec_of(new).items() if k not in ("username", "uid", "groups", "extra")} | _asker(self.user)
             return self._subject(new["spec"])
-        spec, before = (old or new)["spec"], (old or {}).get("status") or {}
+        spec, before = (old or new)["spec"], status_of(old or {})
         if subresource == "approval" and not self._may("approve", spec["signerName"]):
             return f"user not permitted to approve requests with signerName {quoted(spec['signerName'])}"
-        status = new.get("status") or {}
+        status = status_of(new)
         signed = any((status.get(part) or None) != (before.get(part) or None) for part in ("certificate", "conditions"))
         if subresource == "status" and signed and not self._may("sign", spec["signerName"]):
             return f"user not permitted to sign requests with signerName {quoted(spec['signerName'])}"
@@ -72,7 +70,7 @@ class CertificateSigningGuard:
         return "" if names == [f"{PREFIX}{node}"] else f"can only create a node CSR with CN={PREFIX}{node}"
 
     def _bundle(self, new: Object, old: Object | None) -> str:
-        spec = new.get("spec") or {}
+        spec = spec_of(new)
         signer = spec.get("signerName")
         if not signer or (old is not None and old["spec"] == spec) or self._may("attest", signer):
             return ""

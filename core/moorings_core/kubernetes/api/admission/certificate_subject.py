@@ -6,6 +6,7 @@ import base64
 import binascii
 
 from moorings_core.kubernetes.api.requests.context import MASTERS
+from moorings_core.ports.objects import spec_of
 
 from .attributes import Attributes
 from .plugin import ClusterView, PluginStep
@@ -15,7 +16,7 @@ CLIENT_SIGNER = "kubernetes.io/kube-apiserver-client"
 
 def check_subject(cluster: ClusterView, a: Attributes) -> None:
     """Refuse a certificate request for the group system:masters. Raises Forbidden."""
-    spec = a.new.get("spec") or {}
+    spec = spec_of(a.new)
     if spec.get("signerName") != CLIENT_SIGNER:
         return
     from cryptography import x509  # a large import, and few requests need it

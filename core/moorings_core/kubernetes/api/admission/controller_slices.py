@@ -12,7 +12,7 @@ from moorings_core.kubernetes.api.access.attributes import Attributes, forbidden
 from moorings_core.kubernetes.api.access.authorizer import UnionAuthorizer
 from moorings_core.kubernetes.api.requests.context import User
 from moorings_core.ports.dns import MANAGED_BY, SERVICE_NAME, SLICE_CONTROLLER
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, labels_of
 
 SLICES = ("discovery.k8s.io", "endpointslices")
 
@@ -35,7 +35,7 @@ class ControllerSliceGuard:
 
 def _vouched(piece: Object | None) -> object:
     """Finalizers count, because they would keep a slice after its addresses have passed to other pods."""
-    if piece is None or (labels := piece["metadata"].get("labels") or {}).get(MANAGED_BY) != SLICE_CONTROLLER:
+    if piece is None or (labels := labels_of(piece)).get(MANAGED_BY) != SLICE_CONTROLLER:
         return None
     metadata = piece["metadata"]
     return labels.get(SERVICE_NAME), piece.get("endpoints") or [], metadata.get("finalizers") or [], metadata.get("ownerReferences") or []

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from moorings_core.base.addresses import parse_address
 from moorings_core.kubernetes.api.access.attributes import forbidden
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
-from moorings_core.ports.objects import Object, Resource, key_of
+from moorings_core.ports.objects import Object, Resource, key_of, labels_of, spec_of
 
 PROXY_NAME = "service.kubernetes.io/service-proxy-name"
 
@@ -46,11 +46,11 @@ class ExternalIpGuard:
 
 def _addresses(service: Object) -> set[str]:
     """Return the external IPs, or none if the proxy ignores the Service."""
-    spec = service.get("spec") or {}
-    if spec.get("type") == "ExternalName" or spec.get("clusterIP") == "None" or PROXY_NAME in (service["metadata"].get("labels") or {}):
+    spec = spec_of(service)
+    if spec.get("type") == "ExternalName" or spec.get("clusterIP") == "None" or PROXY_NAME in labels_of(service):
         return set()
     return {str(address) for text in spec.get("externalIPs") or () if (address := parse_address(text))}
 
 
 def _ports(service: Object) -> set[str]:
-    return {f"{port.get('port')}/{port.get('protocol') or 'TCP'}" for port in (service.get("spec") or {}).get("ports") or ()}
+    return {f"{port.get('port')}/{port.get('protocol') or 'TCP'}" for port in spec_of(service).get("ports") or ()}

@@ -13,7 +13,7 @@ from moorings_core.base.scheme.selectors import LabelSelector, from_label_select
 from moorings_core.client.resources import NAMESPACES
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
 from moorings_core.kubernetes.api.requests import status_errors
-from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.ports.objects import Key, Object, Resource, labels_of
 
 from .attributes import Attributes
 
@@ -97,12 +97,12 @@ def namespace_fits(selector: LabelSelector, a: Attributes, cache: WatchCache) ->
     if not a.resource.namespaced and not is_namespace:
         return True
     if is_namespace and not a.subresource and a.operation in ("CREATE", "UPDATE"):
-        return selector.matches(a.new["metadata"].get("labels") or {})
+        return selector.matches(labels_of(a.new))
     name = namespace_of(a)
     found = cache.collection("", "namespaces").get(Key("", name))
     if found is None:
         raise status_errors.not_found(NAMESPACES, name)
-    return selector.matches(found.object["metadata"].get("labels") or {})
+    return selector.matches(labels_of(found.object))
 
 
 def object_fits(selector: LabelSelector, a: Attributes) -> bool:

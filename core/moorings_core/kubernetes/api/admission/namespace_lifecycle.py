@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from moorings_core.client.resources import NAMESPACES
 from moorings_core.kubernetes.api.requests import status_errors
-from moorings_core.ports.objects import Key
+from moorings_core.ports.objects import Key, status_of
 
 from .attributes import Attributes
 from .plugin import ANY, ClusterView, PluginStep
@@ -20,7 +20,7 @@ def require_active(cluster: ClusterView, a: Attributes) -> None:
     found = cluster.cache.collection("", "namespaces").get(Key("", name))
     if found is None:
         raise status_errors.not_found(NAMESPACES, name)
-    if (found.object.get("status") or {}).get("phase") == "Terminating":
+    if status_of(found.object).get("phase") == "Terminating":
         error = a.forbidden(f"unable to create new content in namespace {name} because it is being terminated")
         message = f"namespace {name} is being terminated"
         cause = {"reason": "NamespaceTerminating", "message": message, "field": "metadata.namespace"}

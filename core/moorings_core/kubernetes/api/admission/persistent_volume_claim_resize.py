@@ -5,7 +5,7 @@ from __future__ import annotations
 from moorings_core.base.component_helpers.storage_class import class_of
 from moorings_core.base.component_helpers.volume_marks import MOVED_FROM
 from moorings_core.base.values import quantity
-from moorings_core.ports.objects import Key, Object, annotation_of
+from moorings_core.ports.objects import Key, Object, annotation_of, spec_of, status_of
 
 from .attributes import Attributes
 from .plugin import ClusterView, PluginStep
@@ -16,7 +16,7 @@ def check_expansion(cluster: ClusterView, a: Attributes) -> None:
     old, new = a.old or {}, a.new
     if quantity.compare(_storage(new), _storage(old)) <= 0:
         return
-    if (old.get("status") or {}).get("phase") != "Bound":
+    if status_of(old).get("phase") != "Bound":
         raise a.forbidden("Only bound persistent volume claims can be expanded")
     name = _class_of_moved_volume(cluster, old) or class_of(old)
     classes = cluster.cache.collection("storage.k8s.io", "storageclasses")
@@ -33,7 +33,7 @@ def _class_of_moved_volume(cluster: ClusterView, claim: Object) -> str:
 
 
 def _storage(claim: Object) -> str:
-    resources = (claim.get("spec") or {}).get("resources") or {}
+    resources = spec_of(claim).get("resources") or {}
     return str((resources.get("requests") or {}).get("storage", "0"))
 
 

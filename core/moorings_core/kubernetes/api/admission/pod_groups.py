@@ -8,6 +8,7 @@ from __future__ import annotations
 from moorings_core.base.component_helpers.pod_group import PROTECTION
 from moorings_core.base.scheme.disabled_fields import parents_of, remove_path
 from moorings_core.ports.feature_gates import GENERIC_WORKLOAD
+from moorings_core.ports.objects import finalizers_of
 
 from .attributes import Attributes
 from .plugin import ClusterView, PluginStep
@@ -39,7 +40,7 @@ def drop_scheduling_group(cluster: ClusterView, a: Attributes) -> None:
 
 def add_protection_finalizer(cluster: ClusterView, a: Attributes) -> None:
     """Add the finalizer that keeps a PodGroup while it has pods."""
-    given = a.new["metadata"].get("finalizers") or []
+    given = finalizers_of(a.new)
     if PROTECTION not in given:
         a.new["metadata"]["finalizers"] = [*given, PROTECTION]
 

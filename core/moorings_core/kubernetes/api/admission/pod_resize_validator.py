@@ -6,7 +6,7 @@ from moorings_core.base.component_helpers.node_features import missing_features,
 from moorings_core.base.component_helpers.resource_lists import ZERO, parse_resources, total_pod_resources
 from moorings_core.base.values.quantity import to_int, to_milli
 from moorings_core.ports.errors import Forbidden
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, labels_of, name_of, status_of
 
 from .attributes import Attributes
 from .plugin import ClusterView, PluginStep
@@ -28,11 +28,11 @@ def check_resize(cluster: ClusterView, a: Attributes) -> None:
     if not _changes_on_a_node(a):
         return
     node = _node_of(cluster, a)
-    system = (node["metadata"].get("labels") or {}).get("kubernetes.io/os", "linux")
+    system = labels_of(node).get("kubernetes.io/os", "linux")
     if system != "linux":
-        why = f'pod resize is only supported on linux nodes, node "{node["metadata"]["name"]}" is "{system}"'
+        why = f'pod resize is only supported on linux nodes, node "{name_of(node)}" is "{system}"'
         raise _refused(a, why, "UnsupportedPlatform")
-    room, wanted = parse_resources((node.get("status") or {}).get("allocatable")), total_pod_resources(a.new, "requests", overhead=True)
+    room, wanted = parse_resources(status_of(node).get("allocatable")), total_pod_resources(a.new, "requests", overhead=True)
     lacking = [
         f"{resource}, requested: {whole(str(wanted[resource]))}, allocatable: {whole(str(room.get(resource, ZERO)))}"
         for resource, whole in (("cpu", to_milli), ("memory", to_int))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, labels_of
 
 from .attributes import Attributes
 from .plugin import ClusterView, PluginStep
@@ -29,7 +29,7 @@ def label_pod(cluster: ClusterView, a: Attributes) -> None:
 
 def _topology(cluster: ClusterView, node: str) -> Mapping[str, str]:
     found = cluster.cache.collection("", "nodes").get(Key("", node))
-    labels = (found.object["metadata"].get("labels") or {}) if found is not None else {}
+    labels = labels_of(found.object) if found is not None else {}
     return {key: labels[key] for key in TOPOLOGY if key in labels}
 
 

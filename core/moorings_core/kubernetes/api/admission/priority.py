@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, name_of
 
 from .attributes import Attributes
 from .plugin import ClusterView, PluginStep
@@ -13,7 +13,7 @@ def resolve(cluster: ClusterView, a: Attributes) -> None:
     spec = a.new["spec"]
     chosen = _chosen(cluster, a, spec.get("priorityClassName") or "")
     if chosen is not None:
-        spec["priorityClassName"] = chosen["metadata"]["name"]
+        spec["priorityClassName"] = name_of(chosen)
     value = chosen["value"] if chosen else 0
     policy = chosen.get("preemptionPolicy", "PreemptLowerPriority") if chosen else "PreemptLowerPriority"
     computed = "must not be provided in pod spec; priority admission controller computed"
@@ -33,7 +33,7 @@ def resolve_of_group(cluster: ClusterView, a: Attributes) -> None:
     if spec.get("priority", value) != value:
         computed = f"must match the priority computed ({value}) based on the priority class set in the spec"
         raise a.forbidden(f"priority set in the pod group ({spec['priority']}) {computed}")
-    spec |= {"priority": value} | ({"priorityClassName": chosen["metadata"]["name"]} if chosen else {})
+    spec |= {"priority": value} | ({"priorityClassName": name_of(chosen)} if chosen else {})
 
 
 def restore_priority(cluster: ClusterView, a: Attributes) -> None:
@@ -47,8 +47,8 @@ def restore_priority(cluster: ClusterView, a: Attributes) -> None:
 def check_global_default(cluster: ClusterView, a: Attributes) -> None:
     """Refuse a second class with globalDefault."""
     default = _default(cluster) if a.new.get("globalDefault") else None
-    if default is not None and (a.operation == "CREATE" or default["metadata"]["name"] != a.key.name):
-        raise a.forbidden(f"PriorityClass {default['metadata']['name']} is already marked as default. Only one default can exist")
+    if default is not None and (a.operation == "CREATE" or name_of(default) != a.key.name):
+        raise a.forbidden(f"PriorityClass {name_of(default)} is already marked as default. Only one default can exist")
 
 
 def _chosen(cluster: ClusterView, a: Attributes, name: str) -> Object | None:

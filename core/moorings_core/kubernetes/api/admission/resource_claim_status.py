@@ -13,7 +13,7 @@ from moorings_core.base.scheme.validation import to_invalid
 from moorings_core.kubernetes.api.access.attributes import Attributes, forbidden_request
 from moorings_core.kubernetes.api.access.authorizer import UnionAuthorizer
 from moorings_core.kubernetes.api.access.rbac import ACCOUNT
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, status_of
 
 STATUS = ("resource.k8s.io", "resourceclaims", "status")
 NODE_NAME = "authentication.kubernetes.io/node-name"
@@ -28,7 +28,7 @@ class ClaimStatusGuard:
 
     def __call__(self, operation: str, resource: Resource, subresource: str, new: Object | None, old: Object | None) -> None:
         """Raise Invalid if the user lacks the permission for a part that changes."""
-        status, before = ((each or {}).get("status") or {} for each in (new, old))
+        status, before = (status_of(each or {}) for each in (new, old))
         if errors := [*self._binding(status, before), *(self._devices(status, before) if status.get("allocation") is not None else ())]:
             raise to_invalid(resource, self.asked.name, errors)
 

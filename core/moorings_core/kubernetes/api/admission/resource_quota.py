@@ -18,7 +18,7 @@ from moorings_core.kubernetes.api.cache.collection import Stored
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache, put_record, store_key
 from moorings_core.kubernetes.api.server_side_apply import update_tracking
 from moorings_core.ports.errors import ApiError, Conflict, Forbidden
-from moorings_core.ports.objects import Object, Resource, key_of
+from moorings_core.ports.objects import Object, Resource, key_of, name_of, status_of
 from moorings_core.ports.store import Operation, PreconditionFailed, PutRecord, Store
 
 from . import extensions
@@ -146,12 +146,12 @@ class QuotaEvaluator:
         takings, used_by_name = [], {name: used for name, (_, used) in running.items()}
         may_exceed = a.subresource == "status" or extensions.may_exceed_quota(self._cache, a)
         for stored in self._quotas(a.key.namespace):
-            taking = _taking(a, stored.object, used_by_name.get(stored.object["metadata"]["name"]), may_exceed=may_exceed)
+            taking = _taking(a, stored.object, used_by_name.get(name_of(stored.object)), may_exceed=may_exceed)
             if taking is not None:
                 takings.append((stored, taking))
         for stored, taking in takings:
             used = used_by_name.get(taking.name)
-            used = parse_resources((stored.object.get("status") or {}).get("used")) if used is None else used
+            used = parse_resources(status_of(stored.object).get("used")) if used is None else used
             running[taking.name] = (stored, add_resources(used, taking.delta))
 
     def _quotas(self, namespace: str) -> Iterable[Stored]:
@@ -176,7 +176,7 @@ def _handles(kind: quota_evaluators.Kind, operation: str, subresource: str) -> b
 
 def _taking(a: Attributes, stored: Object, used: ResourceList | None, *, may_exceed: bool) -> QuotaCharge | None:
     """Return what a write adds to one quota, or None for nothing. Raises Forbidden."""
-    kind, spec, name = (a.resource.group, a.resource.plural), stored["spec"], stored["metadata"]["name"]
+    kind, spec, name = (a.resource.group, a.resource.plural), stored["spec"], name_of(stored)
     if kind == ("", "pods") and a.operation == "UPDATE" and not a.subresource and _same_scope(a):
         return None
     hard = parse_resources(_hard(stored))
@@ -185,7 +185,7 @@ def _taking(a: Attributes, stored: Object, used: ResourceList | None, *, may_exc
         return None
     if kind == ("", "pods") and (problem := quota_evaluators.missing_requests(a.new, names)):
         raise a.forbidden(f"failed quota: {name}: {problem}")
-    used = parse_resources((stored.get("status") or {}).get("used")) if used is None else used
+    used = parse_resources(status_of(stored).get("used")) if used is None else used
     if any(n not in used for n in names):
         raise a.forbidden(f"status unknown for quota: {name}, resources: {','.join(sorted(names))}")
     delta = _delta(a, kind, spec)
@@ -217,7 +217,7 @@ def _delta(a: Attributes, kind: quota_evaluators.Kind, spec: Object) -> Resource
 
 
 def _hard(stored: Object) -> Mapping[str, str]:
-    return (stored.get("status") or {}).get("hard") or {}
+    return status_of(stored).get("hard") or {}
 
 
 def _with_used(stored: Stored, used: ResourceList) -> PutRecord:

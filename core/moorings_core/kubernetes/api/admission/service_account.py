@@ -9,7 +9,7 @@ from moorings_core.base.component_helpers.pod_references import secrets
 from moorings_core.kubernetes.api.cache.collection import Change
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
 from moorings_core.kubernetes.api.name_generator import generate_name
-from moorings_core.ports.objects import Key, Object, is_deleting
+from moorings_core.ports.objects import Key, Object, annotations_of, is_deleting, name_of
 
 from .attributes import Attributes
 from .plugin import ClusterView, PluginStep
@@ -54,7 +54,7 @@ async def wait_for_default(cache: WatchCache, namespace: str, pod: Object) -> No
 def fill_in(cluster: ClusterView, a: Attributes) -> None:
     """Give a pod its service account, token volume and pull secrets. Raises Forbidden."""
     pod = a.new
-    if MIRROR in (pod["metadata"].get("annotations") or {}):
+    if MIRROR in annotations_of(pod):
         return check(cluster, a)
     spec = pod["spec"]
     if not spec.get("serviceAccountName"):
@@ -73,14 +73,14 @@ def fill_in(cluster: ClusterView, a: Attributes) -> None:
 def check(cluster: ClusterView, a: Attributes) -> None:
     """Refuse a pod whose account does not exist, or does not list the secrets that the pod uses. Raises Forbidden."""
     pod = a.new
-    if MIRROR in (pod["metadata"].get("annotations") or {}):
+    if MIRROR in annotations_of(pod):
         _check_mirror(a, pod["spec"])
         return
     name = pod["spec"].get("serviceAccountName")
     if not name:
         raise a.forbidden(f"no service account specified for pod {a.key.namespace}/{pod['metadata'].get('name', '')}")
     account = _account(cluster, a, name)
-    if (account["metadata"].get("annotations") or {}).get(ENFORCE_MOUNTABLE) not in TRUE:
+    if annotations_of(account).get(ENFORCE_MOUNTABLE) not in TRUE:
         return
     problem = next(_foreign_secrets(account, pod["spec"], ephemeral=a.subresource == "ephemeralcontainers"), None)
     if problem:
@@ -117,7 +117,7 @@ def _container_secrets(container: Object) -> Iterator[tuple[str, str]]:
 
 def _foreign_secrets(account: Object, spec: Object, *, ephemeral: bool) -> Iterator[str]:
     """Yield an error for each secret that the account does not list."""
-    mountable, who = {s.get("name") for s in account.get("secrets") or ()}, account["metadata"]["name"]
+    mountable, who = {s.get("name") for s in account.get("secrets") or ()}, name_of(account)
     reason = f"is not allowed because service account {who} does not reference that"
     fields = (
         {"ephemeralContainers": "ephemeral container"} if ephemeral else {"initContainers": "init container", "containers": "container"}

@@ -34,7 +34,7 @@ from moorings_core.kubernetes.api.tunnels.proxy_rewrite import encoded_path, pat
 from moorings_core.kubernetes.api.tunnels.service_resolver import ServiceResolver, verifying_context
 from moorings_core.kubernetes.api.writing.writes import Writer
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, NotFound, ServiceUnavailable
-from moorings_core.ports.objects import Key, Object, condition_of
+from moorings_core.ports.objects import Key, Object, condition_of, name_of, spec_of, status_of
 
 from .proxy_identity import ProxyIdentity
 
@@ -145,7 +145,7 @@ class Aggregator:
             self._wake.set()
 
     def _take_in(self, service: Object) -> None:
-        spec = service.get("spec") or {}
+        spec = spec_of(service)
         version = (spec.get("group", ""), spec.get("version", ""))
         if spec.get("service"):
             self._remote[version] = service
@@ -163,7 +163,7 @@ class Aggregator:
     async def _register(self) -> None:
         """Create an APIService for each group version of this server, and delete those of removed ones."""
         wanted = {f"{version}.{group}": (group, version) for group, version in self._own()}
-        found = {s.object["metadata"]["name"]: s.object for s in self._cache.collection(GROUP, PLURAL).select()}
+        found = {name_of(s.object): s.object for s in self._cache.collection(GROUP, PLURAL).select()}
         kind = self._scheme.lookup(GROUP, "v1", PLURAL)
         assert kind is not None
         await asyncio.gather(*(self._announce(kind, name, wanted[name]) for name in wanted if name not in found))
@@ -206,11 +206,11 @@ class Aggregator:
             try:
                 found = from_legacy(orjson.loads(listed).get("resources") or ())
             except (AttributeError, KeyError, TypeError, ValueError) as error:
-                log.warning("discovery of an aggregated server failed", service=service["metadata"]["name"], error=str(error))
+                log.warning("discovery of an aggregated server failed", service=name_of(service), error=str(error))
         if self._scheme.remote.get(version) != found:
             self._scheme.remote[version] = found
             self._forget()
-        await self._say(service["metadata"]["name"], verdict)
+        await self._say(name_of(service), verdict)
         if verdict[0]:
             await self._learn(service, version)
 
@@ -223,7 +223,7 @@ class Aggregator:
             status, body, headers = await self._ask(service, "/openapi/v2", {"If-None-Match": etag} if etag else {})
             part = await asyncio.to_thread(_part, body, version) if status == 200 else None
         except (ApiError, ValueError) as error:
-            log.warning("fetching the schemas of an aggregated server failed", service=service["metadata"]["name"], error=str(error))
+            log.warning("fetching the schemas of an aggregated server failed", service=name_of(service), error=str(error))
             return
         if self._is_outdated(service, version):
             return
@@ -334,7 +334,7 @@ class Aggregator:
 
         def change(old: Object) -> Object:
             new: Object = deep_copy(old)
-            all_told: list[Object] = (old.get("status") or {}).get("conditions") or []
+            all_told: list[Object] = status_of(old).get("conditions") or []
             before = condition_of(old, "Available") or {}
             condition = {"type": "Available", "status": "True" if holds else "False", "reason": reason, "message": words}
             moment = before["lastTransitionTime"] if before.get("status") == condition["status"] else now()

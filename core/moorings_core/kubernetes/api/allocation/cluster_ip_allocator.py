@@ -18,7 +18,7 @@ from moorings_core.kubernetes.api.cache.watch_cache import WatchCache, put_recor
 from moorings_core.kubernetes.api.encoding.codec import now
 from moorings_core.kubernetes.api.server_side_apply import update_tracking
 from moorings_core.kubernetes.api.server_side_apply.managed_fields import UPDATE, Manager
-from moorings_core.ports.objects import Key, Object, condition_of
+from moorings_core.ports.objects import Key, Object, condition_of, is_deleting
 from moorings_core.ports.store import DeleteRecord, Operation
 
 GROUP = "networking.k8s.io"
@@ -101,7 +101,7 @@ class ClusterIPAllocator:
 
     def _networks(self, family: str) -> list[Network]:
         objects = [s.object for s in self._cache.collection(GROUP, "servicecidrs").select()]
-        ready = [o for o in objects if not o["metadata"].get("deletionTimestamp") and is_ready(o)]
+        ready = [o for o in objects if not is_deleting(o) and is_ready(o)]
         cidrs = [cidr for o in ready for cidr in o["spec"].get("cidrs") or ()] if objects else self._configured
         return [_network(cidr) for cidr in dict.fromkeys(cidrs) if family_of(cidr) == family]
 

@@ -8,7 +8,7 @@ here two Services that get different ports do not conflict.
 from __future__ import annotations
 
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache, put_record, store_key
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, name_of
 from moorings_core.ports.store import DeleteRecord, Operation
 
 GROUP = ""
@@ -24,7 +24,7 @@ def ports_of(service: Object | None) -> set[int]:
 
 def recorded(cache: WatchCache) -> set[int]:
     """Return the ports that have a record."""
-    return {int(stored.object["metadata"]["name"]) for stored in cache.collection(GROUP, PLURAL).select()}
+    return {int(name_of(stored.object)) for stored in cache.collection(GROUP, PLURAL).select()}
 
 
 def unrecorded(cache: WatchCache) -> list[Key]:

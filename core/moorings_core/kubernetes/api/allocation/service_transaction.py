@@ -24,7 +24,7 @@ from moorings_core.kubernetes.apis.core.service.allocated_fields import (
 from moorings_core.kubernetes.apis.core.service.validation import needs_health_check
 from moorings_core.ports.cluster import ServicesConfig
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.ports.objects import Key, Object, Resource, namespace_of, status_of
 from moorings_core.ports.store import Operation
 
 from . import node_ports
@@ -87,7 +87,7 @@ class ServiceAllocator:
             after.pop("internalTrafficPolicy", None)
         if before is not None:
             drop_type_dependent_fields(after, before)
-            if after.get("type") != "LoadBalancer" and (new.get("status") or {}).get("loadBalancer"):
+            if after.get("type") != "LoadBalancer" and status_of(new).get("loadBalancer"):
                 new["status"] = {**new["status"], "loadBalancer": {}}
 
     def records(self, new: Object | None, old: Object | None = None) -> list[Operation]:
@@ -233,4 +233,4 @@ def _addresses_of(service: Object | None) -> list[str]:
 
 
 def _owner(service: Object) -> str:
-    return f"{service['metadata']['namespace']}/{service['metadata'].get('name', '')}"
+    return f"{namespace_of(service)}/{service['metadata'].get('name', '')}"

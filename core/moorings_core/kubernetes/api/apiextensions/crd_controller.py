@@ -22,7 +22,7 @@ from moorings_core.kubernetes.api.formats.json_body import deep_copy
 from moorings_core.kubernetes.api.requests.context import SYSTEM, Context, WriteOptions
 from moorings_core.kubernetes.api.writing.writes import Writer
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Key, Object, condition_status, key_of
+from moorings_core.ports.objects import Key, Object, condition_status, finalizers_of, key_of, name_of, resource_version_of, uid_of
 
 log = get_logger(__name__)
 SETTLE_SECONDS = 2.0
@@ -46,7 +46,7 @@ class CrdController:
         """Register the stored definitions; call once the cache is loaded."""
         self._cache.collection(GROUP, PLURAL).listeners[self._observe] = None
         self._serve()
-        self._mark(crd["metadata"]["name"] for crd in self._all())
+        self._mark(name_of(crd) for crd in self._all())
 
     async def run(self) -> None:
         """Reconcile the status of definitions until cancelled."""
@@ -86,9 +86,9 @@ class CrdController:
         old = change.old.object if change.old else None
         if change.new is None or old is None or old.get("status") != crd.get("status") or old["spec"] != crd["spec"]:
             self._serve()
-        group, name = crd["spec"]["group"], crd["metadata"]["name"]
+        group, name = crd["spec"]["group"], name_of(crd)
         self._dirty = {name: None, **{other: None for other in self._dirty if other != name}}  # its client waits for it
-        self._mark(c["metadata"]["name"] for c in self._all() if c["spec"]["group"] == group)
+        self._mark(name_of(c) for c in self._all() if c["spec"]["group"] == group)
         self._changed.set()
 
     def _mark(self, names: Iterator[str]) -> None:
@@ -108,7 +108,7 @@ class CrdController:
         for crd in self._all():
             if condition_status(crd, "Established") != "True":
                 continue
-            name, version = crd["metadata"]["uid"], crd["metadata"]["resourceVersion"]
+            name, version = uid_of(crd), resource_version_of(crd)
             known = self._made.get(name)
             made[name] = known if known is not None and known[0] == version else (version, _kinds(crd))
         before, self._made = self._made, made
@@ -138,8 +138,8 @@ class CrdController:
 
     async def _judge(self, crd: Object) -> None:
         def change(old: Object) -> Object:
-            group, uid = old["spec"]["group"], old["metadata"]["uid"]
-            others = [c for c in self._all() if c["spec"]["group"] == group and c["metadata"]["uid"] != uid]
+            group, uid = old["spec"]["group"], uid_of(old)
+            others = [c for c in self._all() if c["spec"]["group"] == group and uid_of(c) != uid]
             new: Object = deep_copy(old)
             new["status"] = crd_status.calculate_status(old, others, now())
             return new
@@ -151,7 +151,7 @@ class CrdController:
 
     async def _write(self, crd: Object, change: Callable[[Object], Object], subresource: str = "") -> None:
         def change_same(stored: Object) -> Object:
-            if stored["metadata"]["uid"] != crd["metadata"]["uid"]:
+            if uid_of(stored) != uid_of(crd):
                 raise NotFound("the definition was replaced")
             return change(stored)
 
@@ -166,10 +166,10 @@ class CrdController:
         return found
 
     def _start_emptying(self, crd: Object) -> None:
-        uid = crd["metadata"]["uid"]
+        uid = uid_of(crd)
         running = self._emptying.get(uid)
-        if CLEANUP in (crd["metadata"].get("finalizers") or ()) and (running is None or running.done()):
-            task = self._emptying[uid] = asyncio.create_task(self._empty(crd["metadata"]["name"], uid))
+        if CLEANUP in finalizers_of(crd) and (running is None or running.done()):
+            task = self._emptying[uid] = asyncio.create_task(self._empty(name_of(crd), uid))
             task.add_done_callback(partial(self._emptied, uid))
 
     def _emptied(self, uid: str, task: asyncio.Task[None]) -> None:
@@ -179,7 +179,7 @@ class CrdController:
     def _same_crd(self, name: str, uid: str) -> Object | None:
         """A user can remove the finalizer and create the definition again; the instances then belong to the new one."""
         crd = self._crd(name)
-        return crd if crd is not None and crd["metadata"]["uid"] == uid else None
+        return crd if crd is not None and uid_of(crd) == uid else None
 
     async def _empty(self, name: str, uid: str) -> None:
         """Delete the instances of a definition, wait until they are gone, and remove its finalizer."""
@@ -221,7 +221,7 @@ class CrdController:
 
     async def _delete(self, kind: Kind, instance: Object) -> None:
         try:
-            await self._writer.delete(kind, key_of(instance), Context(options=WriteOptions(uid=instance["metadata"]["uid"])))
+            await self._writer.delete(kind, key_of(instance), Context(options=WriteOptions(uid=uid_of(instance))))
         except NotFound:
             return
 
@@ -231,7 +231,7 @@ def _kinds(crd: Object) -> list[Kind]:
     try:
         return kinds_of(crd)
     except (KeyError, TypeError, ValueError, StopIteration):
-        log.exception("invalid CustomResourceDefinition in the store", definition=crd["metadata"]["name"])
+        log.exception("invalid CustomResourceDefinition in the store", definition=name_of(crd))
         return []
 
 
@@ -260,5 +260,5 @@ def _terminating(holds: bool, reason: str, text: str) -> Callable[[Object], Obje
 
 def _without_cleanup(old: Object) -> Object:
     new: Object = deep_copy(old)
-    new["metadata"]["finalizers"] = [f for f in new["metadata"].get("finalizers") or () if f != CLEANUP]
+    new["metadata"]["finalizers"] = [f for f in finalizers_of(new) if f != CLEANUP]
     return new

@@ -15,7 +15,7 @@ from moorings_core.base.limits import LARGE_BYTES
 from moorings_core.base.log import get_logger
 from moorings_core.base.time_slice import TimeSlice
 from moorings_core.kubernetes.api.offload import is_worker, on_loop
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, spec_of
 
 log = get_logger(__name__)
 Pieces = tuple[bytes | memoryview, ...]
@@ -91,7 +91,7 @@ class Change:
     def nodes(self) -> tuple[Any, ...]:
         """spec.nodeName before and after: every agent watches the pods of one node, and most changes are not its own."""
         if self._nodes is None:
-            self._nodes = tuple((s.object.get("spec") or {}).get("nodeName", "") for s in (self.old, self.new) if s is not None)
+            self._nodes = tuple(spec_of(s.object).get("nodeName", "") for s in (self.old, self.new) if s is not None)
         return self._nodes
 
     @property
@@ -235,4 +235,4 @@ def bounds(namespace: str) -> tuple[str, str]:
 
 
 def _node_of(stored: Stored | None) -> str:
-    return "" if stored is None else str((stored.object.get("spec") or {}).get("nodeName") or "")
+    return "" if stored is None else str(spec_of(stored.object).get("nodeName") or "")

@@ -27,7 +27,7 @@ from moorings_core.kubernetes.api.requests.context import Context
 from moorings_core.kubernetes.apis import tables
 from moorings_core.ports.client import PatchType
 from moorings_core.ports.errors import BadRequest, NotAcceptable, RequestEntityTooLarge, UnsupportedMediaType
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, resource_version_of
 
 Value = TypeVar("Value")
 Form = Literal["object", "table", "metadata"]
@@ -226,7 +226,7 @@ def encode_event(resource: Resource, kind: str, obj: Object, body: bytes | None,
 
 def _table_event(resource: Resource, kind: str, obj: Object, how: OutputOptions, *, first: bool) -> Object:
     """Return the table of one event. Source: apiserver pkg/endpoints/handlers/response.go, watchEmbeddedEncoder."""
-    version, shown = {"resourceVersion": obj["metadata"]["resourceVersion"]}, [] if kind == "BOOKMARK" else [obj]
+    version, shown = {"resourceVersion": resource_version_of(obj)}, [] if kind == "BOOKMARK" else [obj]
     table = tables.table(resource, shown, metadata=version, include=how.include, version=how.version)
     if kind == "BOOKMARK":  # an object without content, of which clients read the annotations
         cells = [0 if column.type in ("integer", "number") else "" for column in tables.columns_of(resource)]

@@ -17,7 +17,7 @@ from moorings_core.kubernetes.api.encoding.codec import now
 from moorings_core.kubernetes.api.requests.context import Context, WriteOptions
 from moorings_core.kubernetes.api.writing.writes import Writer
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, name_of, resource_version_of, status_of
 
 from .bootstrap_config import GROUP
 
@@ -53,27 +53,27 @@ class DanglingCondition:
                 except NotFound:
                     continue
                 except ApiError as error:
-                    log.warning("updating the condition of a FlowSchema failed", schema=schema["metadata"]["name"], error=str(error))
+                    log.warning("updating the condition of a FlowSchema failed", schema=name_of(schema), error=str(error))
                     asyncio.get_running_loop().call_later(RETRY_SECONDS, self._wake.set)
 
     def _observe(self, _: Change) -> None:
         self._wake.set()
 
     def _wrong(self) -> Iterator[tuple[Object, Object]]:
-        levels = {s.object["metadata"]["name"] for s in self._cache.collection(GROUP, LEVELS).select()}
+        levels = {name_of(s.object) for s in self._cache.collection(GROUP, LEVELS).select()}
         for stored in self._cache.collection(GROUP, SCHEMAS).select():
             wanted = condition_of(stored.object, levels)
             if wanted is not None:
                 yield stored.object, wanted
 
     async def _tell(self, schema: Object, condition: Object) -> None:
-        kind, name = self._kind(), schema["metadata"]["name"]
+        kind, name = self._kind(), name_of(schema)
         context = Context(options=WriteOptions(field_manager=MANAGER, force=True))
         status = {"conditions": [{**condition, "lastTransitionTime": now()}]}
         if schema["metadata"].get("managedFields"):
             await self._writer.apply(kind, Key("", name), {"metadata": {"name": name}, "status": status}, context, "status")
             return
-        others = [c for c in (schema.get("status") or {}).get("conditions") or () if c.get("type") != DANGLING]
+        others = [c for c in status_of(schema).get("conditions") or () if c.get("type") != DANGLING]
         patch = {"status": {"conditions": [*others, *status["conditions"]]}, "metadata": _version(schema)}
         await self._writer.patch(kind, Key("", name), patch, "merge", replace(context, options=WriteOptions()), "status")
 
@@ -94,9 +94,9 @@ def condition_of(schema: Object, levels: set[str]) -> Object | None:
         "reason": "Found" if known else "NotFound",
         "message": text + ("and it exists" if known else "but there is no such object"),
     }
-    said: Object = next((c for c in (schema.get("status") or {}).get("conditions") or () if c.get("type") == DANGLING), {})
+    said: Object = next((c for c in status_of(schema).get("conditions") or () if c.get("type") == DANGLING), {})
     return None if all(said.get(field) == value for field, value in wanted.items()) else wanted
 
 
 def _version(schema: Object) -> Object:
-    return {"resourceVersion": schema["metadata"]["resourceVersion"]}
+    return {"resourceVersion": resource_version_of(schema)}

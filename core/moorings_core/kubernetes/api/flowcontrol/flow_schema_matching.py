@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from moorings_core.kubernetes.api.requests.context import User
 from moorings_core.kubernetes.api.requests.request_info import RequestInfo
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 ANY = "*"
 ACCOUNT = "system:serviceaccount:"
@@ -24,7 +24,7 @@ class RequestDigest(NamedTuple):
 
 def order(schema: Object) -> tuple[int, str]:
     """Return the sort key of a schema: by matching precedence."""
-    return schema["spec"].get("matchingPrecedence", 1000), schema["metadata"]["name"]
+    return schema["spec"].get("matchingPrecedence", 1000), name_of(schema)
 
 
 def matches(schema: Object, asked: RequestDigest) -> bool:
@@ -36,7 +36,7 @@ def flow_of(schema: Object, asked: RequestDigest) -> int:
     """Return a hash of the flow within a schema that a request belongs to."""
     method = (schema["spec"].get("distinguisherMethod") or {}).get("type", "")
     who = asked.user.name if method == "ByUser" else asked.target.namespace if method == "ByNamespace" and asked.target else ""
-    text = f"{schema['metadata']['name']}/{who}".encode()
+    text = f"{name_of(schema)}/{who}".encode()
     return zlib.crc32(text) << 32 | zlib.adler32(text)
 
 

@@ -25,7 +25,7 @@ from moorings_core.kubernetes.api.collectors import LabelledHistogram
 from moorings_core.kubernetes.api.requests.context import User
 from moorings_core.kubernetes.api.requests.request_info import RequestInfo
 from moorings_core.ports.errors import TooManyRequests
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, uid_of
 
 from . import work_estimates
 from .bootstrap_config import GROUP
@@ -256,8 +256,8 @@ class FlowControl:
             name = schema["spec"]["priorityLevelConfiguration"]["name"]
             level = self._levels.get(name)
             if level is not None and matches(schema, asked):
-                headers = {SCHEMA_HEADER: schema["metadata"]["uid"], LEVEL_HEADER: self._uids[name]}
-                names = (name, schema["metadata"]["name"])
+                headers = {SCHEMA_HEADER: uid_of(schema), LEVEL_HEADER: self._uids[name]}
+                names = (name, name_of(schema))
                 limits, nominal = level.limits, self._bounds[name].nominal
                 most = work_estimates.max_seats(nominal, limits.hand) if limits.queues else work_estimates.MAX_SEATS
                 return Flow(level, flow_of(schema, asked), headers, self.metrics.dispatched.of(names), names, most)
@@ -272,8 +272,8 @@ class FlowControl:
     def _configure(self) -> None:
         """Update levels and schemas from the objects; the requests of a deleted level can finish."""
         self._flows.clear()
-        specs = {s.object["metadata"]["name"]: s.object for s in self._cache.collection(GROUP, "prioritylevelconfigurations").select()}
-        self._uids.update({name: obj["metadata"]["uid"] for name, obj in specs.items()})
+        specs = {name_of(s.object): s.object for s in self._cache.collection(GROUP, "prioritylevelconfigurations").select()}
+        self._uids.update({name: uid_of(obj) for name, obj in specs.items()})
         total = sum(_shares(obj) for obj in specs.values()) or 1
         for name in [n for n in self._levels if n not in specs]:
             del self._levels[name], self._bounds[name], self._current[name]

@@ -16,7 +16,7 @@ from moorings_core.kubernetes.api.cache.collection import Stored, bounds
 from moorings_core.kubernetes.api.cache.watch_cache import EVENTS, WatchCache, store_key, stored
 from moorings_core.kubernetes.api.requests import status_errors
 from moorings_core.ports.errors import BadRequest, ServiceUnavailable
-from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.ports.objects import Key, Object, Resource, key_of, labels_of
 from moorings_core.ports.store import Compacted, Store, StoreUnavailable
 
 from . import continue_token
@@ -88,7 +88,7 @@ class Selection:
         """Whether an object is selected."""
         if self.all:
             return True
-        if self._labels and not self._labels.matches(obj["metadata"].get("labels") or {}):
+        if self._labels and not self._labels.matches(labels_of(obj)):
             return False
         return all((read(obj) == value) is equal for read, value, equal in self._tests)
 

@@ -14,7 +14,7 @@ import orjson
 
 from moorings_core.base.scheme.schema import Schema
 from moorings_core.ports.errors import BadRequest, Conflict
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 
 from .configuration_fields import ABSENT, fields_of, select
 from .field_paths import shown
@@ -53,7 +53,7 @@ def apply_configuration(
     result: Object = remove(merged, schema, union(difference(lost, others), unset), difference(union(wanted, others), unset))
     held[manager] = (wanted, now if lost or difference(wanted, before) else since)
     result["metadata"] = {**result["metadata"], "managedFields": managed_fields(held)}
-    if manager.name == KUBECTL and (result["metadata"].get("annotations") or {}).get(LAST_APPLIED):
+    if manager.name == KUBECTL and annotations_of(result).get(LAST_APPLIED):
         result["metadata"]["annotations"] = {**result["metadata"]["annotations"], LAST_APPLIED: _as_kubectl_notes(config)}
     return result
 
@@ -129,7 +129,7 @@ def _last_applied(live: Object, schema: Schema | None) -> Tree:
 
 def _noted(live: Object) -> Object | None:
     """Return the configuration in kubectl's last-applied annotation, None if it is missing or invalid."""
-    text = (live["metadata"].get("annotations") or {}).get(LAST_APPLIED)
+    text = annotations_of(live).get(LAST_APPLIED)
     try:
         noted = orjson.loads(text) if text else None
     except ValueError:

@@ -12,7 +12,7 @@ from collections.abc import Callable, Sequence
 from moorings_core.base.scheme.printer_column import parse_time
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, spec_of
 
 STORE = "etcd-0"
 LEASES = {"scheduler": "kube-scheduler", "controller-manager": "kube-controller-manager"}
@@ -51,7 +51,7 @@ class ComponentStatuses:
         if name in self._here:
             return self._here[name]
         lease = self._cache.collection("coordination.k8s.io", "leases").get(Key("kube-system", LEASES[name]))
-        spec = {} if lease is None else lease.object.get("spec") or {}
+        spec = {} if lease is None else spec_of(lease.object)
         if not spec.get("holderIdentity") or not spec.get("renewTime"):
             return f"it is not part of this server, and no process holds the Lease kube-system/{LEASES[name]}"
         if parse_time(spec["renewTime"]).timestamp() + spec.get("leaseDurationSeconds", 0) < time.time():

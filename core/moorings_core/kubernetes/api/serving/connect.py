@@ -14,7 +14,7 @@ from moorings_core.kubernetes.api.tunnels import proxy_rewrite
 from moorings_core.kubernetes.api.tunnels.node_relay import Endpoint, NodeRelay, assigned_node, container_path, missing_node
 from moorings_core.kubernetes.api.tunnels.service_resolver import is_proxyable, unverified_context
 from moorings_core.ports.errors import BadRequest, NotFound, ServiceUnavailable
-from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.ports.objects import Key, Object, Resource, name_of
 
 STREAMS = {"log": "containerLogs", "exec": "exec", "attach": "attach", "portforward": "portForward"}
 PODS = Resource("", "v1", "pods", "Pod", True)
@@ -102,7 +102,7 @@ def _port(pod: Object, port: str) -> int:
     named = {p.get("name"): p["containerPort"] for c in pod["spec"]["containers"] for p in c.get("ports", ())}
     number = int(port) if port.isdecimal() else named.get(port) if port else next(iter(named.values()), 80)
     if number is None:
-        raise NotFound(f"no port {port!r} found in pod {pod['metadata']['name']!r}")
+        raise NotFound(f"no port {port!r} found in pod {name_of(pod)!r}")
     if not 0 < number < 1 << 16:
         raise BadRequest(f"invalid port {number}")
     return int(number)
@@ -110,7 +110,7 @@ def _port(pod: Object, port: str) -> int:
 
 def _service_port(service: Object, port: str) -> str:
     """Return the name of a service's port that a request names or numbers, by default of the first. Raises ServiceUnavailable."""
-    name, ports = service["metadata"]["name"], service["spec"].get("ports") or ()
+    name, ports = name_of(service), service["spec"].get("ports") or ()
     wanted = next((p for p in ports if port in ("", p.get("name"), str(p["port"]))), None)
     if wanted is None:
         what = f'no service port {port} found for service "{name}"' if port.isdecimal() else f'no endpoints available for service "{name}"'

@@ -58,7 +58,7 @@ from moorings_core.ports.errors import (
     UnsupportedMediaType,
 )
 from moorings_core.ports.flows import GROUP as FLOWS_GROUP
-from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.ports.objects import Key, Object, Resource, key_of, name_of, uid_of
 from moorings_core.ports.sites import TUNNELS
 
 from .component_statuses import ComponentStatuses
@@ -253,9 +253,9 @@ class Handler:
                     return await self._bind(target.namespace, name, body_, context)
                 given = await self._beside(context, codec.decode, request, context, resource.kind)
                 made = await self._core.writer.create(kind, target.namespace, given, context)
-                context.created_name = made["metadata"]["name"]
+                context.created_name = name_of(made)
                 if (resource.group, resource.plural) == DEFINITIONS and not context.options.dry_run:
-                    await self._definitions.wait_until_served(made["metadata"]["name"])
+                    await self._definitions.wait_until_served(name_of(made))
                 return self._encoded(request, resource, made, 201)
             case "update":
                 obj = await self._beside(context, codec.decode, request, context, resource.kind)
@@ -338,7 +338,7 @@ class Handler:
             (obj,) = await self._core.writer.offload.run(context.user.name, size, showing)
         if not gone or strategy_of(kind.resource).returns_deleted:
             return self._encoded(request, kind.resource, obj)
-        details: Object = {"name": key.name, "kind": kind.resource.plural, "uid": obj["metadata"]["uid"]}
+        details: Object = {"name": key.name, "kind": kind.resource.plural, "uid": uid_of(obj)}
         if kind.resource.group:
             details["group"] = kind.resource.group
         return _json({"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "details": details})

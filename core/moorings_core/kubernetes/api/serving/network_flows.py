@@ -19,7 +19,7 @@ from moorings_core.kubernetes.api.requests.request_info import RequestInfo
 from moorings_core.kubernetes.api.tunnels.node_relay import NodeRelay, missing_node
 from moorings_core.ports import flows
 from moorings_core.ports.errors import ServiceUnavailable
-from moorings_core.ports.objects import Key
+from moorings_core.ports.objects import Key, name_of
 from moorings_core.ports.simulation import is_simulated
 
 
@@ -39,7 +39,7 @@ class NetworkFlows:
 
     def _nodes(self) -> list[str]:
         nodes = (stored.object for stored in self._cache.collection("", "nodes").select())
-        return [node["metadata"]["name"] for node in nodes if not is_simulated(node)]
+        return [name_of(node) for node in nodes if not is_simulated(node)]
 
     async def _open_node(self, name: str, selection: Selection) -> AsyncGenerator[bytes]:
         node = self._cache.collection("", "nodes").get(Key("", name))

@@ -22,7 +22,7 @@ from moorings_core.kubernetes.api.requests.context import Context, User
 from moorings_core.kubernetes.api.server_side_apply import update_tracking
 from moorings_core.kubernetes.api.server_side_apply.managed_fields import UPDATE, Manager
 from moorings_core.ports.errors import BadRequest
-from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.ports.objects import Key, Object, Resource, spec_of, uid_of
 
 DEFAULT_TOKEN_SECONDS = 3600
 MIN_TOKEN_SECONDS = 600
@@ -46,7 +46,7 @@ class Reviews:
     async def review(self, plural: str, namespace: str, body: Object, user: User) -> Object:
         """Return the answered review of a kind."""
         body = {**body, "metadata": {**body.get("metadata", {}), "creationTimestamp": None}}
-        spec = body.get("spec") or {}
+        spec = spec_of(body)
         match plural:
             case "selfsubjectreviews":
                 return body | {"status": {"userInfo": _info(user)}}
@@ -66,14 +66,14 @@ class Reviews:
 
     def token(self, key: Key, body: Object, context: Context) -> Object:
         """Return a TokenRequest with a token for a service account. Raises NotFound, BadRequest, Conflict, Forbidden."""
-        metadata, spec = body.get("metadata") or {}, body.get("spec") or {}
+        metadata, spec = body.get("metadata") or {}, spec_of(body)
         if metadata.get("name") not in (None, "", key.name):
             text = "must match the service account name if specified"
             raise to_invalid(TOKENS, key.name, [invalid("metadata.name", metadata["name"], text)])
         account = self._cache.collection("", "serviceaccounts").get(key)
         if account is None:
             raise status_errors.not_found(ACCOUNTS, key.name)
-        uid = account.object["metadata"]["uid"]
+        uid = uid_of(account.object)
         if metadata.get("uid") not in (None, "", uid):
             text = f"the UID in the token request ({metadata['uid']}) does not match the UID of the service account ({uid})"
             raise status_errors.conflict(Resource("authentication.k8s.io", "v1", "TokenRequest", "TokenRequest", True), key.name, text)
@@ -106,7 +106,7 @@ class Reviews:
             "metadata": {
                 "name": key.name,
                 "namespace": key.namespace,
-                "uid": account["metadata"]["uid"],
+                "uid": uid_of(account),
                 "creationTimestamp": _moment(now),
             },
             "spec": {"boundObjectRef": None, **spec, "audiences": audiences, "expirationSeconds": seconds},
@@ -131,7 +131,7 @@ class Reviews:
         obj = found.object
         if kind == "Pod" and obj["spec"].get("serviceAccountName") != key.name:
             raise BadRequest(f'cannot bind token for serviceaccount "{key.name}" to pod running with different serviceaccount name.')
-        if reference.get("uid") not in (None, "", obj["metadata"]["uid"]):
+        if reference.get("uid") not in (None, "", uid_of(obj)):
             text = f"the UID in the bound object reference ({reference['uid']}) does not match the UID in record. "
             text += "The object might have been deleted and then recreated"
             raise status_errors.conflict(Resource("", "v1", kind, kind, True), name, text)

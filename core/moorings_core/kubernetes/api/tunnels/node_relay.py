@@ -21,7 +21,7 @@ from moorings_core.base.log import get_logger
 from moorings_core.client import transport
 from moorings_core.client.transport import VALUE, Dial, InvalidRequest, request_head
 from moorings_core.ports.errors import ApiError, BadRequest, NotFound, ServiceUnavailable, reason_of
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, name_of
 from moorings_core.ports.simulation import is_simulated
 from moorings_core.ports.sites import nat_address
 
@@ -75,7 +75,7 @@ class NodeRelay:
         """Return a dialer for a port of a node behind NAT, None to use the machine's routes."""
         if node is None or self.reverse_dial is None or not nat_address(node):
             return None
-        return partial(self.reverse_dial, node["metadata"]["name"], port)
+        return partial(self.reverse_dial, name_of(node), port)
 
     def use_tls(self, tls: ssl.SSLContext) -> None:
         """Use another context for new connections."""
@@ -92,7 +92,7 @@ class NodeRelay:
         Its certificate has to have the node's name: the node itself reports the address, and another server may be there,
         this one above all.
         """
-        status, name = node.get("status", {}), node["metadata"]["name"]
+        status, name = node.get("status", {}), name_of(node)
         if is_simulated(node):
             raise BadRequest(f"node {name} is simulated: it has no agent, and its pods have no containers, logs or ports")
         port = status.get("daemonEndpoints", {}).get("kubeletEndpoint", {}).get("Port", AGENT_PORT)
@@ -110,7 +110,7 @@ class NodeRelay:
             return
         if node is None:
             raise BadRequest("address not allowed")
-        key, now = (node["metadata"]["name"], address), time.monotonic()
+        key, now = (name_of(node), address), time.monotonic()
         if self._confirmed.get(key, 0.0) > now:
             return
         _, writer = await self._dial(replace(self.agent(node), host=address))
@@ -173,13 +173,13 @@ def container_path(verb: str, pod: Object, container: str, query: Mapping[str, s
 
 
 def _container(pod: Object, wanted: str) -> str:
-    spec, name = pod["spec"], pod["metadata"]["name"]
+    spec, name = pod["spec"], name_of(pod)
     known = [c["name"] for f in ("containers", "initContainers", "ephemeralContainers") for c in spec.get(f) or ()]
     if wanted:
         if wanted not in known:
             raise BadRequest(f"container {wanted} is not valid for pod {name}")
         return wanted
-    default = pod["metadata"].get("annotations", {}).get("kubectl.kubernetes.io/default-container")
+    default = annotations_of(pod).get("kubectl.kubernetes.io/default-container")
     if default in known:
         return str(default)
     if len(spec["containers"]) == 1:
@@ -192,7 +192,7 @@ def assigned_node(pod: Object) -> str:
     """Return the node that a pod runs on. Raises BadRequest where it has none."""
     node = pod["spec"].get("nodeName")
     if not node:
-        raise BadRequest(f"pod {pod['metadata']['name']} does not have a host assigned")
+        raise BadRequest(f"pod {name_of(pod)} does not have a host assigned")
     return str(node)
 
 

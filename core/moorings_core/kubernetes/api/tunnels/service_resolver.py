@@ -18,7 +18,7 @@ from moorings_core.base.limits import MAX_CONVERSION_GROWTH, MAX_WEBHOOK_RESPONS
 from moorings_core.client.transport import Connection, Dial, Endpoint
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
 from moorings_core.ports.errors import ServiceUnavailable
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, labels_of, status_of
 
 HTTPS = 443
 
@@ -102,7 +102,7 @@ class EndpointResolver:
 
 def addresses_of(pod: Object) -> list[str]:
     """Return the addresses that a pod has by its status."""
-    status = pod.get("status") or {}
+    status = status_of(pod)
     return [status.get("podIP", ""), *(a["ip"] for a in status.get("podIPs") or ())]
 
 
@@ -126,7 +126,7 @@ def _ready(slice_: Object, service: str, port: Object) -> tuple[Object, int] | N
 
 def _number(slice_: Object, service: str, port: str) -> int | None:
     """Return the port that endpoints of a slice have for a port of a service, None where there is none."""
-    if (slice_["metadata"].get("labels") or {}).get("kubernetes.io/service-name") != service:
+    if labels_of(slice_).get("kubernetes.io/service-name") != service:
         return None
     return next((p.get("port") for p in slice_.get("ports") or () if (p.get("name") or "") == port), None)
 

@@ -13,7 +13,7 @@ from moorings_core.kubernetes.api.reading.version_conversion import Converter
 from moorings_core.kubernetes.api.requests import status_errors
 from moorings_core.kubernetes.api.requests.context import Context
 from moorings_core.ports.errors import ApiError, Conflict, ServiceUnavailable
-from moorings_core.ports.objects import Object, Resource, key_of
+from moorings_core.ports.objects import Object, Resource, key_of, name_of
 from moorings_core.ports.store import Operation, PreconditionFailed, PutRecord, Store, StoreUnavailable
 
 from .object_strategy import ObjectStrategy
@@ -92,7 +92,7 @@ class AddressLost(Conflict):
 
 
 def _lost(pending: Pending, error: PreconditionFailed) -> ApiError:
-    name = pending.result["metadata"]["name"]
+    name = name_of(pending.result)
     if any(error.key == each.key for each in pending.related):
         return AddressLost(f"the address or the node port of {name} was allocated to another Service meanwhile; please try again")
     if isinstance(pending.operation, PutRecord) and pending.operation.expect == 0:

@@ -5,14 +5,14 @@ from __future__ import annotations
 import datetime
 
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, finalizers_of
 
 DEPENDENTS = {"Foreground": "foregroundDeletion", "Orphan": "orphan"}
 
 
 def finalizers(obj: Object, propagation: str, default: str) -> list[str]:
     """Return an object's finalizers with those of the propagation policy of the client, an earlier deletion or the kind."""
-    given = obj["metadata"].get("finalizers") or ()
+    given = finalizers_of(obj)
     found = [f for f in given if f not in DEPENDENTS.values()]
     earlier = [f for f in given if f in DEPENDENTS.values()]
     if propagation or not earlier:

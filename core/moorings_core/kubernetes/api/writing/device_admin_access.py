@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 from moorings_core.base.scheme.field_errors import FieldError, Path, forbidden
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
-from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.ports.objects import Key, Object, Resource, labels_of, namespace_of, spec_of, status_of
 
 GROUP = "resource.k8s.io"
 LABEL = "resource.kubernetes.io/admin-access"
@@ -21,7 +21,7 @@ def admin_access(cache: WatchCache, resource: Resource, obj: Object) -> list[Fie
     """Return the errors of a new claim, or template, with adminAccess that its namespace does not allow."""
     if resource.group != GROUP or resource.plural not in CLAIMS:
         return []
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     for step in CLAIMS[resource.plural]:
         spec = spec.get(step) or {}
     requests = (spec.get("devices") or {}).get("requests") or ()
@@ -36,15 +36,15 @@ def admin_access_given(cache: WatchCache, resource: Resource, new: Object, old: 
 
 
 def _given(claim: Object) -> list[bool | None]:
-    allocation = (claim.get("status") or {}).get("allocation") or {}
+    allocation = status_of(claim).get("allocation") or {}
     return [result.get("adminAccess") for result in (allocation.get("devices") or {}).get("results") or ()]
 
 
 def _refused(cache: WatchCache, obj: Object, where: str, asked: Sequence[bool | None]) -> list[FieldError]:
     if True not in asked:
         return []
-    namespace = cache.collection("", "namespaces").get(Key("", obj["metadata"].get("namespace", "")))
-    labels = namespace.object["metadata"].get("labels") or {} if namespace is not None else {}
+    namespace = cache.collection("", "namespaces").get(Key("", namespace_of(obj)))
+    labels = labels_of(namespace.object) if namespace is not None else {}
     if labels.get(LABEL) == "true":
         return []
     path = Path(where).at(asked.index(True)) / "adminAccess"

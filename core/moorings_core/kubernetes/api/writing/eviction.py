@@ -17,7 +17,7 @@ from moorings_core.kubernetes.api.formats.json_body import deep_copy
 from moorings_core.kubernetes.api.requests import status_errors
 from moorings_core.kubernetes.api.requests.context import SYSTEM, Context, WriteOptions
 from moorings_core.ports.errors import ApiError, Conflict, Forbidden, ServerTimeout, TooManyRequests
-from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.ports.objects import Key, Object, Resource, labels_of, name_of, namespace_of, resource_version_of, status_of
 from moorings_core.ports.store import PutRecord
 
 from .committer import Pending
@@ -45,7 +45,7 @@ class BudgetIndex:
 
     def selecting(self, pod: Object) -> list[Object]:
         """Return the budgets that a pod counts for."""
-        keys = self._of(pod["metadata"]["namespace"]).selecting(pod["metadata"].get("labels") or {})
+        keys = self._of(namespace_of(pod)).selecting(labels_of(pod))
         return [stored.object for key in keys if (stored := self._budgets.get(key))]
 
     def _of(self, namespace: str) -> BySelector:
@@ -90,7 +90,7 @@ class Evictions:
             if not _needs_no_budget(pod):
                 break
             # a pending pod may become ready, and then count, before it is gone
-            exact = not asked and (pod.get("status") or {}).get("phase") == "Pending" and "deletionTimestamp" not in pod["metadata"]
+            exact = not asked and status_of(pod).get("phase") == "Pending" and "deletionTimestamp" not in pod["metadata"]
             try:
                 return await self._delete(pods, key, context, pod if exact else None)
             except Conflict:
@@ -105,7 +105,7 @@ class Evictions:
             await self._delete(pods, key, context, pod if exact else None)
         except Conflict:
             if exact and not asked:
-                raise _too_many(budget["metadata"]["name"] if budget else "") from None
+                raise _too_many(name_of(budget) if budget else "") from None
             raise
 
     def _pod(self, key: Key) -> Object:
@@ -143,7 +143,7 @@ class Evictions:
     async def _delete(self, kind: Kind, key: Key, context: Context, exactly: Object | None) -> None:
         """Delete a pod, or exactly this state of it."""
         if exactly is not None:
-            version = exactly["metadata"]["resourceVersion"]
+            version = resource_version_of(exactly)
             context = replace(context, options=replace(context.options, version=version))
 
         async def attempt() -> Object:
@@ -164,13 +164,13 @@ def _marked(pending: Pending) -> Pending:
 
 def _needs_no_budget(pod: Object) -> bool:
     """Whether a pod can go without a budget: it is finished, pending or being deleted."""
-    phase = (pod.get("status") or {}).get("phase")
+    phase = status_of(pod).get("phase")
     return phase in ("Succeeded", "Failed", "Pending") or "deletionTimestamp" in pod["metadata"]
 
 
 def _lets_unready_go(budget: Object) -> bool:
     """Whether a pod that is not ready may go whatever the budget: always, or while enough others are."""
-    status = budget.get("status") or {}
+    status = status_of(budget)
     if budget["spec"].get("unhealthyPodEvictionPolicy") == "AlwaysAllow":
         return True
     healthy, desired = int(status.get("currentHealthy", 0)), int(status.get("desiredHealthy", 0))
@@ -179,7 +179,7 @@ def _lets_unready_go(budget: Object) -> bool:
 
 def _decremented(budget: Object, pod: str) -> Object:
     """Return the status of a budget after one more disruption. Raises TooManyRequests, Forbidden."""
-    status, name = dict(budget.get("status") or {}), budget["metadata"]["name"]
+    status, name = dict(status_of(budget)), name_of(budget)
     allowed = status.get("disruptionsAllowed", 0)
     if status.get("observedGeneration", 0) < budget["metadata"].get("generation", 0):
         raise _too_many(name)

@@ -8,7 +8,7 @@ from __future__ import annotations
 from moorings_core.base.scheme.rfc3339 import parse_error
 from moorings_core.kubernetes.api.encoding.codec import now
 from moorings_core.kubernetes.api.server_side_apply.managed_fields import UPDATE
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, spec_of
 
 
 def is_lease(resource: Resource) -> bool:
@@ -18,7 +18,7 @@ def is_lease(resource: Resource) -> bool:
 
 def renewed(new: Object, old: Object, manager: str) -> Object | None:
     """Return the Lease to store if `new` only renews `old`; what has not changed is shared."""
-    spec, before = new.get("spec"), old.get("spec") or {}
+    spec, before = new.get("spec"), spec_of(old)
     if type(spec) is not dict or not _is_time(time := spec.get("renewTime")) or time == before.get("renewTime"):
         return None
     if {**new, "spec": {**spec, "renewTime": before.get("renewTime")}} != old:

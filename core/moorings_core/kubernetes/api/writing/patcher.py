@@ -23,7 +23,7 @@ from moorings_core.kubernetes.api.patch import (
 from moorings_core.kubernetes.api.requests import status_errors
 from moorings_core.ports.client import PatchType
 from moorings_core.ports.errors import ApiError, BadRequest, Invalid, RequestEntityTooLarge
-from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.ports.objects import Key, Object, Resource, resource_version_of, uid_of
 
 ANY_VERSION = "0"
 """A resourceVersion that a write names to replace whatever is stored. Source: upstream's generic registry, doUnconditionalUpdate"""
@@ -38,11 +38,11 @@ def patch_object(kind: Kind, key: Key, old: Object, patch: Any, patch_type: Patc
         raise BadRequest("the result of the patch is not an object")
     _check_kind(kind, new, strict)
     if new["metadata"].get("resourceVersion") == ANY_VERSION:
-        new["metadata"]["resourceVersion"] = old["metadata"]["resourceVersion"]
-    if new["metadata"].get("resourceVersion") not in (None, "", old["metadata"]["resourceVersion"]):
+        new["metadata"]["resourceVersion"] = resource_version_of(old)
+    if new["metadata"].get("resourceVersion") not in (None, "", resource_version_of(old)):
         raise status_errors.conflict(kind.resource, key.name)
-    if new["metadata"].get("uid") not in (None, "", old["metadata"]["uid"]):
-        raise to_invalid(kind.resource, key.name, [invalid("metadata.uid", new["metadata"]["uid"], "field is immutable")])
+    if new["metadata"].get("uid") not in (None, "", uid_of(old)):
+        raise to_invalid(kind.resource, key.name, [invalid("metadata.uid", uid_of(new), "field is immutable")])
     if new["metadata"].get("name") != key.name:
         raise BadRequest(f"the name of the object ({new['metadata'].get('name')}) does not match the name on the URL ({key.name})")
     return new

@@ -12,7 +12,7 @@ from moorings_core.base.values import names
 from moorings_core.kubernetes.api.encoding.codec import now
 from moorings_core.kubernetes.api.requests import status_errors
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.ports.objects import Key, Object, Resource, status_of
 
 
 def _shown(resource: Resource) -> Resource:
@@ -44,7 +44,7 @@ def bind(resource: Resource, key: Key, pod: Object, binding: Object) -> Object:
 
 def with_condition(pod: Object, condition: Object) -> Object:
     """Return a pod's status with a condition that is new."""
-    status = pod.get("status") or {}
+    status = status_of(pod)
     others = [c for c in status.get("conditions") or () if c["type"] != condition["type"]]
     return {**status, "conditions": [*others, {"lastProbeTime": None, **condition, "lastTransitionTime": now()}]}
 

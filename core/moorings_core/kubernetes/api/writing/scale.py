@@ -19,7 +19,7 @@ from moorings_core.kubernetes.api.requests import status_errors
 from moorings_core.kubernetes.api.server_side_apply.field_paths import Path
 from moorings_core.kubernetes.api.server_side_apply.fields_v1 import difference, holds, in_order, tree_of
 from moorings_core.ports.errors import ApiError, BadRequest
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, name_of, spec_of
 
 VERSION = "autoscaling/v1"
 REPLICAS = ("f:spec", "f:replicas")
@@ -69,12 +69,12 @@ def replicas_path(kind: Kind) -> str:
 
 def apply_scale(obj: Object, scale: Object, place: str = ".spec.replicas") -> Object:
     """Return the workload with the replicas of a scale; place: their path. Raises BadRequest, Invalid."""
-    replicas = (scale.get("spec") or {}).get("replicas", 0)
+    replicas = spec_of(scale).get("replicas", 0)
     if not isinstance(replicas, int) or isinstance(replicas, bool):
         raise BadRequest('Scale in version "v1" cannot be handled as a Scale: spec.replicas is not a number')
     if replicas < 0:
         error = invalid("spec.replicas", replicas, "must be greater than or equal to 0")
-        raise to_invalid(SCALES, obj["metadata"]["name"], [error])
+        raise to_invalid(SCALES, name_of(obj), [error])
     new: Object = deep_copy(obj)
     holder = new
     *above, last = place.strip(".").split(".")

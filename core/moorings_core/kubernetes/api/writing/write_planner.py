@@ -29,7 +29,7 @@ from moorings_core.kubernetes.apis import rest, warnings
 from moorings_core.kubernetes.apis.registry import strategy_of
 from moorings_core.kubernetes.apis.validation import validate_create, validate_status, validate_update
 from moorings_core.ports.errors import ApiError, BadRequest
-from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.ports.objects import Key, Object, Resource, resource_version_of, uid_of
 from moorings_core.ports.store import DeleteRecord
 
 from . import deletions
@@ -107,10 +107,10 @@ class WritePlanner:
         attributes = Attributes("DELETE", resource, key, None, conversion.to_served_version(resource, obj), context)
         if not admitted:
             await self._admission.mutate(attributes)
-        if options.uid and options.uid != obj["metadata"]["uid"]:
-            text = f"the UID in the precondition ({options.uid}) does not match the UID in record ({obj['metadata']['uid']}). "
+        if options.uid and options.uid != uid_of(obj):
+            text = f"the UID in the precondition ({options.uid}) does not match the UID in record ({uid_of(obj)}). "
             raise status_errors.precondition(resource, key.name, text + "The object might have been deleted and then recreated")
-        if options.version and options.version != (have := obj["metadata"]["resourceVersion"]):
+        if options.version and options.version != (have := resource_version_of(obj)):
             text = f"the ResourceVersion in the precondition ({options.version}) does not match the ResourceVersion in record ({have}). "
             raise status_errors.precondition(resource, key.name, text + "The object might have been modified")
         if not admitted:
@@ -178,7 +178,7 @@ class WritePlanner:
             context.warnings.extend(warnings.of_status(resource, new))
         attributes.object = scale_of(resource, new) if scale else new
         charge = await self._validate(attributes)
-        new["metadata"]["resourceVersion"] = old["metadata"]["resourceVersion"]
+        new["metadata"]["resourceVersion"] = resource_version_of(old)
         place = store_key(resource.group, resource.plural, key)
         if deletions.is_deletion_complete(strategy_of(resource), new):
             related = self._allocators.records(resource, None, old)

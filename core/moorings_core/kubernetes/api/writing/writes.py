@@ -32,7 +32,7 @@ from moorings_core.kubernetes.api.tunnels.service_resolver import EndpointResolv
 from moorings_core.kubernetes.apis.registry import strategy_of
 from moorings_core.ports.client import PatchType
 from moorings_core.ports.errors import AlreadyExists, BadRequest, Conflict
-from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.ports.objects import Key, Object, Resource, resource_version_of, uid_of
 from moorings_core.ports.store import PreconditionFailed, Store
 
 from .committer import AddressLost, Committer
@@ -102,10 +102,10 @@ class Writer:
 
         def change(old: Object) -> Object:
             version, uid = given.get("resourceVersion"), given.get("uid")
-            if version and version != old["metadata"]["resourceVersion"]:
+            if version and version != resource_version_of(old):
                 raise status_errors.conflict(kind.resource, key.name)
-            if uid and uid != old["metadata"]["uid"]:
-                text = f"Precondition failed: UID in precondition: {uid}, UID in object meta: {old['metadata']['uid']}"
+            if uid and uid != uid_of(old):
+                text = f"Precondition failed: UID in precondition: {uid}, UID in object meta: {uid_of(old)}"
                 raise status_errors.conflict(kind.resource, key.name, text)
             if is_pod_status(kind.resource, subresource) and body.get("spec") is old["spec"]:
                 return keeping_spec(deep_copy, body)
@@ -143,7 +143,7 @@ class Writer:
 
         def change(old: Object) -> Object:
             version = config["metadata"].get("resourceVersion")
-            if version not in (None, "", ANY_VERSION, old["metadata"]["resourceVersion"]):
+            if version not in (None, "", ANY_VERSION, resource_version_of(old)):
                 raise status_errors.conflict(kind.resource, key.name)
             return deep_copy(apply_configuration(old, pruned, kind.schema, manager, force=context.options.force, now=now(), given=given))
 

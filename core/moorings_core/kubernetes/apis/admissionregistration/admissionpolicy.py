@@ -26,7 +26,7 @@ from moorings_core.kubernetes.apis.admissionregistration.match_rules import (
 )
 from moorings_core.kubernetes.apis.common_columns import count_column
 from moorings_core.kubernetes.apis.strategy import ALL_METADATA, Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of, status_of
 
 SPEC = Path("spec")
 
@@ -98,7 +98,7 @@ def _expression(text: str | None, path: Path, wanted: str, scope: Scope, *, auth
 
 
 def validate_validating_policy(obj: Object) -> list[FieldError]:
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     if refused := _too_many_expressions(spec):
         return refused
     wrong, scope = _conditions_and_variables(spec)
@@ -152,7 +152,7 @@ def _annotations(annotations: Sequence[Object], policy: str, scope: Scope) -> li
 
 
 def validate_mutating_policy(obj: Object) -> list[FieldError]:
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     if refused := _too_many_expressions(spec):
         return refused
     found = _common(spec)
@@ -225,7 +225,7 @@ def _param_kind(kind: Object, path: Path) -> list[FieldError]:
 
 
 def validate_policy_status_update(new: Object, old: Object) -> list[FieldError]:
-    status, path, found = new.get("status") or {}, Path("status.typeChecking.expressionWarnings"), list[FieldError]()
+    status, path, found = status_of(new), Path("status.typeChecking.expressionWarnings"), list[FieldError]()
     for i, warning in enumerate((status.get("typeChecking") or {}).get("expressionWarnings") or ()):
         found += [required(path.at(i) / field) for field in ("warning", "fieldRef") if not (warning.get(field) or "").strip()]
     return found + conditions(status.get("conditions"), Path("status.conditions"))
@@ -237,7 +237,7 @@ def _validate_update(validate: Callable[[Object], list[FieldError]]) -> Callable
 
 
 def _parameter_kind(policy: Object, _: datetime.datetime) -> str:
-    kind = (policy.get("spec") or {}).get("paramKind")
+    kind = spec_of(policy).get("paramKind")
     return UNSET if kind is None else f"{kind.get('apiVersion', '')}/{kind.get('kind', '')}"
 
 

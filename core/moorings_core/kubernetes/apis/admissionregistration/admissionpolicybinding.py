@@ -20,20 +20,20 @@ from moorings_core.kubernetes.apis.admissionregistration.match_rules import (
     validate_mutable_operations,
 )
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 SPEC = Path("spec")
 
 
 def set_defaults_binding(obj: Object) -> None:
-    set_match_defaults((obj.get("spec") or {}).get("matchResources"))
+    set_match_defaults(spec_of(obj).get("matchResources"))
 
 
 ACTIONS = ("Audit", "Deny", "Warn")
 
 
 def _binding(obj: Object) -> list[FieldError]:
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     name = spec.get("policyName") or ""
     problem = names.subdomain(name) if name else ""
     found = [required(SPEC / "policyName")] if not name else [invalid(SPEC / "policyName", name, problem)] if problem else []
@@ -47,7 +47,7 @@ def validate_validating_policy_binding(obj: Object) -> list[FieldError]:
     found, path = _binding(obj), SPEC / "validationActions"
     if found and found[0] == required(SPEC / "policyName"):
         found[:1] = mark_late(found[:1])
-    actions = (obj.get("spec") or {}).get("validationActions") or []
+    actions = spec_of(obj).get("validationActions") or []
     again = repeats(actions)
     for i, action in enumerate(actions):
         if action not in ACTIONS:
@@ -63,7 +63,7 @@ def validate_validating_policy_binding(obj: Object) -> list[FieldError]:
 
 
 def validate_mutating_policy_binding(obj: Object) -> list[FieldError]:
-    return _binding(obj) + validate_mutable_operations((obj.get("spec") or {}).get("matchResources") or {}, SPEC / "matchResources")
+    return _binding(obj) + validate_mutable_operations(spec_of(obj).get("matchResources") or {}, SPEC / "matchResources")
 
 
 def _param_ref(reference: Any, path: Path) -> list[FieldError]:
@@ -91,7 +91,7 @@ def _param_ref(reference: Any, path: Path) -> list[FieldError]:
 
 
 def _parameter(binding: Object, _: datetime.datetime) -> str:
-    reference = (binding.get("spec") or {}).get("paramRef")
+    reference = spec_of(binding).get("paramRef")
     if reference is None:
         return UNSET
     if reference.get("name"):

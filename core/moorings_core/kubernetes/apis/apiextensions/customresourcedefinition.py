@@ -10,7 +10,7 @@ import datetime
 from moorings_core.base.scheme.custom_resources import crd_status, crd_strategy
 from moorings_core.base.scheme.printer_column import NAME, UNKNOWN, Column, field_column
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object, condition_of
+from moorings_core.ports.objects import Object, condition_of, spec_of, status_of
 
 
 def _versions(definition: Object, _: datetime.datetime) -> str:
@@ -24,13 +24,13 @@ def _established(definition: Object, _: datetime.datetime) -> bool:
 
 def as_decoded(definition: Object) -> Object:
     """Return a definition that names its storage version in the status, too."""
-    status, versions = definition.get("status") or {}, (definition.get("spec") or {}).get("versions") or ()
+    status, versions = status_of(definition), spec_of(definition).get("versions") or ()
     stored = [version.get("name") for version in versions if version.get("storage")]
     return {**definition, "status": {**status, "storedVersions": stored}} if stored and not status.get("storedVersions") else definition
 
 
 def prepare_for_update(new: Object, old: Object, subresource: str) -> None:
-    new["status"] = dict(new.get("status") or {})
+    new["status"] = dict(status_of(new))
     crd_strategy.add_stored_versions(new)
 
 

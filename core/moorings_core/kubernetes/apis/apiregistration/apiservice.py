@@ -12,11 +12,11 @@ from moorings_core.base.scheme.field_errors import FieldError, Path, invalid, re
 from moorings_core.base.scheme.printer_column import AGE, NAME, Column
 from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.strategy import ALL_METADATA, Strategy
-from moorings_core.ports.objects import Object, condition_of
+from moorings_core.ports.objects import Object, condition_of, spec_of
 
 
 def set_defaults(obj: Object) -> None:
-    service = (obj.get("spec") or {}).get("service")
+    service = spec_of(obj).get("service")
     if service is not None:
         service.setdefault("port", 443)
 
@@ -25,7 +25,7 @@ SPEC = Path("spec")
 
 
 def validate(obj: Object) -> list[FieldError]:
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     group, version, name = spec.get("group", ""), spec.get("version", ""), obj["metadata"].get("name", "")
     found: list[FieldError] = []
     if name and name != f"{version}.{group}":
@@ -61,7 +61,7 @@ def _reference(spec: Object) -> list[FieldError]:
 
 
 def _service(api: Object, _: datetime.datetime) -> str:
-    service = (api.get("spec") or {}).get("service")
+    service = spec_of(api).get("service")
     return "Local" if not service else f"{service.get('namespace', '')}/{service.get('name', '')}"
 
 

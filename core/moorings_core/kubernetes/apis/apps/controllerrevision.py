@@ -5,7 +5,7 @@ from __future__ import annotations
 from moorings_core.base.scheme.field_errors import FieldError, Path, invalid, required
 from moorings_core.base.scheme.printer_column import AGE, NAME, Column, field_column
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, owner_references_of
 
 IMMUTABLE = "field is immutable"
 
@@ -32,7 +32,7 @@ STRATEGY = Strategy(
             lambda o, _: next(
                 (
                     f"{'.'.join(filter(None, (r['kind'].lower(), r['apiVersion'].rpartition('/')[0])))}/{r['name']}"
-                    for r in o["metadata"].get("ownerReferences", ())
+                    for r in owner_references_of(o)
                     if r.get("controller")
                 ),
                 "<none>",

@@ -26,7 +26,7 @@ from moorings_core.kubernetes.apis.core.workload import (
     validate_template,
 )
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, spec_of
 
 SPEC = Path("spec")
 
@@ -57,7 +57,7 @@ def _daemons(spec: Object) -> list[FieldError]:
 
 
 def validate(obj: Object) -> list[FieldError]:
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     found = _daemons(spec) + _daemon_update(spec.get("updateStrategy") or {}, SPEC / "updateStrategy")
     return found + validate_not_negative_fields(spec, "revisionHistoryLimit")
 
@@ -81,13 +81,13 @@ def _daemon_update(update: Object, path: Path) -> list[FieldError]:
 
 def warnings_on_write(new: Object, old: Object | None) -> list[str]:
     """Return the warnings about a DaemonSet, which counts its templates."""
-    count, before = ((side["metadata"].get("annotations") or {}).get(TEMPLATE_GENERATION) for side in (new, old or new))
+    count, before = (annotations_of(side).get(TEMPLATE_GENERATION) for side in (new, old or new))
     return of_template(new["spec"].get("template"), "spec.template") if old is None or count != before else []
 
 
 def as_decoded(daemon_set: Object) -> Object:
     """Return a DaemonSet with the annotation that stands for a field of older versions."""
-    annotations = daemon_set["metadata"].get("annotations") or {}
+    annotations = annotations_of(daemon_set)
     if TEMPLATE_GENERATION in annotations:
         return daemon_set
     return {**daemon_set, "metadata": {**daemon_set["metadata"], "annotations": {**annotations, TEMPLATE_GENERATION: "0"}}}
@@ -99,8 +99,8 @@ def prepare_for_create(daemon_set: Object) -> None:
 
 def prepare_for_update(new: Object, old: Object, subresource: str) -> None:
     """Maintain the template generation of a DaemonSet, an annotation that only the server writes."""
-    annotations = {k: v for k, v in (new["metadata"].get("annotations") or {}).items() if k != TEMPLATE_GENERATION}
-    count = int((old["metadata"].get("annotations") or {}).get(TEMPLATE_GENERATION, 0))
+    annotations = {k: v for k, v in annotations_of(new).items() if k != TEMPLATE_GENERATION}
+    count = int(annotations_of(old).get(TEMPLATE_GENERATION, 0))
     if new["spec"].get("template") != old["spec"].get("template"):
         count += 1
     new["metadata"]["annotations"] = annotations | {TEMPLATE_GENERATION: str(count)}

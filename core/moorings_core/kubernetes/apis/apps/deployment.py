@@ -22,7 +22,7 @@ from moorings_core.kubernetes.apis.core.workload import (
     validate_selector_and_template,
 )
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, spec_of
 
 SPEC = Path("spec")
 
@@ -42,7 +42,7 @@ def set_defaults(obj: Object) -> None:
 
 
 def validate(obj: Object) -> list[FieldError]:
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     found = (
         validate_not_negative_fields(spec, "replicas")
         + validate_selector_and_template(spec, "deployment", "ReplicaSet")
@@ -79,7 +79,7 @@ def _deadline(spec: Object) -> list[FieldError]:
 
 def makes_generation(new: Object, old: Object) -> bool:
     """Whether an update changes the annotations of a Deployment, which its ReplicaSets have, too."""
-    return (new["metadata"].get("annotations") or {}) != (old["metadata"].get("annotations") or {})
+    return annotations_of(new) != annotations_of(old)
 
 
 STRATEGY = Strategy(

@@ -13,7 +13,7 @@ from moorings_core.kubernetes.apis.core.workload import (
     validate_selector_and_template,
 )
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 
 def set_defaults(obj: Object) -> None:
@@ -23,7 +23,7 @@ def set_defaults(obj: Object) -> None:
 
 
 def validate(obj: Object) -> list[FieldError]:
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     return validate_not_negative_fields(spec, "replicas", "minReadySeconds") + validate_selector_and_template(
         spec, "deployment", "ReplicaSet"
     )

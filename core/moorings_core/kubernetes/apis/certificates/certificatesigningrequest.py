@@ -10,7 +10,7 @@ import time
 
 from moorings_core.base.scheme.printer_column import AGE, NAME, NONE, Column, field_column, human_duration
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 SUBRESOURCES = ("status", "approval")
 DECIDED = ("Approved", "Denied")
@@ -19,7 +19,7 @@ DECIDED = ("Approved", "Denied")
 def prepare_update(new: Object, old: Object, subresource: str, asked: Object | None) -> None:
     """Put into `new` what an update may change of the request: nothing of spec; asked is the status that the client gave."""
     new["spec"] = old["spec"]
-    before, given = old.get("status") or {}, asked or {}
+    before, given = status_of(old), asked or {}
     if subresource not in SUBRESOURCES:
         new["status"] = before
         return
@@ -50,9 +50,9 @@ def _timed(condition: Object, before: Object) -> Object:
 
 
 def _condition(request: Object, _: datetime.datetime) -> str:
-    types = [c["type"] for c in (request.get("status") or {}).get("conditions") or ()]
+    types = [c["type"] for c in status_of(request).get("conditions") or ()]
     decided = "Denied" if "Denied" in types else "Approved" if "Approved" in types else "Pending"
-    issued = ",Issued" if (request.get("status") or {}).get("certificate") else ""
+    issued = ",Issued" if status_of(request).get("certificate") else ""
     return decided + (",Failed" if "Failed" in types else "") + issued
 
 

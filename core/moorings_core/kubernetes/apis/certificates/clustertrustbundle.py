@@ -14,7 +14,7 @@ from moorings_core.base.scheme.field_errors import FieldError, Path, invalid, to
 from moorings_core.base.scheme.printer_column import NAME, NONE, field_column
 from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 BUNDLE = Path("spec.trustBundle")
 SIGNER = Path("spec.signerName")
@@ -26,12 +26,12 @@ _BLOCK = re.compile(r"-----BEGIN ([^\n-]+)-----[ \t]*\n(.*?)-----END \1-----", r
 
 
 def validate(obj: Object) -> list[FieldError]:
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     return _signed(obj) + trust_bundle(spec.get("trustBundle", ""), BUNDLE)
 
 
 def _signed(obj: Object) -> list[FieldError]:
-    signer = (obj.get("spec") or {}).get("signerName", "")
+    signer = spec_of(obj).get("signerName", "")
     return _name(obj["metadata"].get("name", ""), signer) + (signer_name(signer, SIGNER) if signer else [])
 
 
@@ -118,7 +118,7 @@ def _complaint(kind: str, headers: bool, raw: bytes) -> str:
 
 
 def validate_update(new: Object, old: Object) -> list[FieldError]:
-    after, before = ((o.get("spec") or {}) for o in (new, old))
+    after, before = (spec_of(o) for o in (new, old))
     if after.get("signerName", "") == before.get("signerName", ""):
         return []
     return [invalid(SIGNER, after.get("signerName", ""), "field is immutable")]

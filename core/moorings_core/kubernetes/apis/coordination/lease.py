@@ -5,13 +5,13 @@ from __future__ import annotations
 from moorings_core.base.scheme.field_errors import FieldError, Path, invalid
 from moorings_core.base.scheme.printer_column import AGE, NAME, field_column
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 SPEC = Path("spec")
 
 
 def validate(obj: Object) -> list[FieldError]:
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     found: list[FieldError] = []
     seconds, changes = spec.get("leaseDurationSeconds"), spec.get("leaseTransitions")
     if seconds is not None and seconds <= 0:

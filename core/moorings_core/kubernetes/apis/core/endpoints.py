@@ -19,7 +19,7 @@ from moorings_core.base.scheme.validation.legacy_ips import LOOPBACK, reachable
 from moorings_core.base.scheme.warnings.addresses import address
 from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of
 
 PROTOCOLS = ("SCTP", "TCP", "UDP")
 
@@ -87,7 +87,7 @@ _CONTROLLERS = {"endpoint-controller", "endpointslice-controller.k8s.io", "endpo
 
 def is_made_by_controller(new: Object) -> bool:
     """Whether a controller manages it, which writes addresses in canonical form."""
-    labels = new["metadata"].get("labels") or {}
+    labels = labels_of(new)
     return any(labels.get(label) in _CONTROLLERS for label in _MANAGED_BY)
 
 

@@ -11,7 +11,7 @@ from moorings_core.base.scheme.field_errors import FieldError, Path, invalid, re
 from moorings_core.base.scheme.printer_column import Column, field_column, format_age
 from moorings_core.base.scheme.validation.formats import qualified
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, namespace_of
 
 
 def set_defaults(event: Object) -> None:
@@ -70,7 +70,7 @@ def _series(obj: Object) -> list[FieldError]:
 
 def _any(obj: Object, about: Object, text: str, controller: str) -> list[FieldError]:
     """Validate an event of either form; `text` and `controller` are what fields are called in this one."""
-    home, theirs, path = obj["metadata"].get("namespace", ""), about.get("namespace", ""), Path("involvedObject") / "namespace"
+    home, theirs, path = namespace_of(obj), about.get("namespace", ""), Path("involvedObject") / "namespace"
     if not obj.get("eventTime"):
         right = home in ("", "default") if not theirs else home == theirs
         return [] if right else [invalid(path, theirs, OTHER_HOME)]
@@ -129,7 +129,7 @@ COLUMNS = (
     Column("Message", lambda o, _: (o.get("message") or "").strip()),
     Column("First Seen", _first_seen, priority=1),
     Column("Count", _seen, priority=1),
-    Column("Name", lambda o, _: o["metadata"]["name"], priority=1, format="name"),
+    Column("Name", lambda o, _: name_of(o), priority=1, format="name"),
 )
 
 EVENT = Strategy(

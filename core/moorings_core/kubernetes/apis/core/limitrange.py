@@ -13,7 +13,7 @@ from moorings_core.base.scheme.validation.resource_names import container_resour
 from moorings_core.base.values import names
 from moorings_core.base.values.quantity import parse
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 LIMITS = Path("spec.limits")
 
@@ -38,7 +38,7 @@ Amounts = Mapping[str, Mapping[str, str]]
 def validate(obj: Object) -> list[FieldError]:
     found: list[FieldError] = []
     seen: set[str] = set()
-    for i, limit in enumerate((obj.get("spec") or {}).get("limits") or ()):
+    for i, limit in enumerate(spec_of(obj).get("limits") or ()):
         path, kind = LIMITS.at(i), limit.get("type", "")
         found += _type(kind, path / "type")
         if kind in seen:

@@ -11,7 +11,7 @@ from moorings_core.base.scheme.validation.formats import qualified
 from moorings_core.base.scheme.validation.metadata import STANDARD_FINALIZERS
 from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of, status_of
 
 
 def set_defaults(obj: Object) -> None:
@@ -24,7 +24,7 @@ def set_defaults(obj: Object) -> None:
 def validate(obj: Object) -> list[FieldError]:
     path = Path("spec") / "finalizers"
     found: list[FieldError] = []
-    for finalizer in (obj.get("spec") or {}).get("finalizers") or ():
+    for finalizer in spec_of(obj).get("finalizers") or ():
         found += qualified(finalizer, path)
         if "/" not in finalizer and finalizer not in STANDARD_FINALIZERS:
             found.append(invalid(path, finalizer, "name is neither a standard finalizer name nor is it fully qualified"))
@@ -32,7 +32,7 @@ def validate(obj: Object) -> list[FieldError]:
 
 
 def validate_status_update(new: Object, old: Object) -> list[FieldError]:
-    phase, ending = (new.get("status") or {}).get("phase", ""), "deletionTimestamp" in new["metadata"]
+    phase, ending = status_of(new).get("phase", ""), "deletionTimestamp" in new["metadata"]
     if phase == ("Terminating" if ending else "Active"):
         return []
     text = (

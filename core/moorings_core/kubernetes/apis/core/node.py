@@ -18,7 +18,7 @@ from moorings_core.base.scheme.validation.selectors_tolerations import validate_
 from moorings_core.base.scheme.warnings.addresses import cidr
 from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object, condition_of
+from moorings_core.ports.objects import Object, condition_of, labels_of, spec_of, status_of
 
 SPEC = Path("spec")
 _NODE_FACTS = (
@@ -29,7 +29,7 @@ _NODE_FACTS = (
 
 def set_defaults(obj: Object) -> None:
     """What a node has not reported yet is empty, not absent: typed clients print it."""
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     if spec.get("podCIDR") and (spec.get("podCIDRs") or [""])[0] != spec["podCIDR"]:  # the older field counts where they differ
         spec["podCIDRs"] = [spec["podCIDR"]]
     if spec.get("podCIDRs"):
@@ -67,7 +67,7 @@ POD_CIDRS = Path("spec.podCIDRs")
 
 
 def validate(obj: Object) -> list[FieldError]:
-    spec, status = obj.get("spec") or {}, obj.get("status") or {}
+    spec, status = spec_of(obj), status_of(obj)
     found = taints(spec.get("taints") or (), Path("metadata.taints"))
     found += [error for field in ("capacity", "allocatable") for error in amounts(status.get(field), Path("status") / field, keyed=False)]
     found += _features(status.get("declaredFeatures") or (), Path("status.declaredFeatures"))
@@ -98,7 +98,7 @@ def _pod_cidrs(given: list[str]) -> list[FieldError]:
 
 
 def validate_update(new: Object, old: Object) -> list[FieldError]:
-    after, before, status = new.get("spec") or {}, old.get("spec") or {}, new.get("status") or {}
+    after, before, status = spec_of(new), spec_of(old), status_of(new)
     addresses = status.get("addresses") or []
     again = repeats((a.get("type"), a.get("address")) for a in addresses)
     found = [duplicate(Path("status.addresses").at(i), _address(a)) for i, a in enumerate(addresses) if i in again]
@@ -127,7 +127,7 @@ def _address(given: Object) -> Object:
 
 def warnings_on_write(new: Object, old: Object | None) -> list[str]:
     """Return the warnings about a Node."""
-    spec = new.get("spec") or {}
+    spec = spec_of(new)
     said = ["spec.configSource: the feature is removed"] if spec.get("configSource") else []
     if spec.get("externalID"):
         said.append("spec.externalID: this field is deprecated, and is unused by Kubernetes")
@@ -144,12 +144,12 @@ def _node_status(node: Object, _: datetime.datetime) -> str:
 
 
 def _kernel(node: Object, _: datetime.datetime) -> str:
-    about = (node.get("status") or {}).get("nodeInfo") or {}
+    about = status_of(node).get("nodeInfo") or {}
     return (about.get("kernelVersion") or UNKNOWN) + (f" ({about['architecture']})" if about.get("architecture") else "")
 
 
 def _roles(node: Object, _: datetime.datetime) -> str:
-    return ",".join(sorted(k.removeprefix(ROLE) for k in node["metadata"].get("labels", {}) if k.startswith(ROLE))) or NONE
+    return ",".join(sorted(k.removeprefix(ROLE) for k in labels_of(node) if k.startswith(ROLE))) or NONE
 
 
 def _node_address(kind: str) -> Column:

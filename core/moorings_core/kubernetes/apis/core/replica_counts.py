@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from moorings_core.base.scheme.field_errors import FieldError, Path, invalid
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 STATUS = Path("status")
 NEGATIVE = "must be greater than or equal to 0"
@@ -30,7 +30,7 @@ REPLICAS = Counts(
 
 def check_counts(counts: Counts, new: Object, old: Object) -> list[FieldError]:
     """Validate the replica counts of a status."""
-    status, before = new.get("status") or {}, old.get("status") or {}
+    status, before = status_of(new), status_of(old)
     found = [invalid(STATUS / field, status[field], NEGATIVE) for field in counts.all if (status.get(field) or 0) < 0]
     total, ready = status.get("replicas") or 0, status.get("readyReplicas") or 0
     over = ((field, status.get(field) or 0) for field in counts.capped)

@@ -17,7 +17,7 @@ from moorings_core.kubernetes.apis.core.workload import (
     warnings_about_replicas,
 )
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 SPEC = Path("spec")
 
@@ -35,7 +35,7 @@ def set_defaults(obj: Object) -> None:
 
 
 def validate(obj: Object) -> list[FieldError]:
-    spec, path = obj.get("spec") or {}, SPEC / "template"
+    spec, path = spec_of(obj), SPEC / "template"
     selector, template = spec.get("selector") or {}, spec.get("template")
     found = [] if selector else [required(SPEC / "selector")]
     if template is None:

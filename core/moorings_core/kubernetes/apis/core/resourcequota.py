@@ -14,7 +14,7 @@ from moorings_core.base.scheme.printer_column import AGE, NAME, Column
 from moorings_core.base.scheme.validation.resource_names import amounts, is_of_quotas, quota_resource
 from moorings_core.base.values.quantity import compare
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of, status_of
 
 SPEC = Path("spec")
 OF_PODS = ("pods", "cpu", "memory", "limits.cpu", "limits.memory", "requests.cpu", "requests.memory")
@@ -38,7 +38,7 @@ EXISTS_WORDS = (
 
 
 def validate(obj: Object) -> list[FieldError]:
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     hard = spec.get("hard") or {}
     found = _amounts(hard, SPEC / "hard")
     found += _scopes(spec.get("scopes") or [], hard)
@@ -51,7 +51,7 @@ def _amounts(given: Object, path: Path) -> list[FieldError]:
 
 
 def validate_status_update(new: Object, old: Object) -> list[FieldError]:
-    status = new.get("status") or {}
+    status = status_of(new)
     return [error for field in ("hard", "used") for error in _amounts(status.get(field) or {}, Path("status") / field)]
 
 
@@ -112,7 +112,7 @@ def warnings_on_write(new: Object, old: Object | None) -> list[str]:
     """Return which requests of a new ResourceQuota are more than its limits."""
     if old is not None:
         return []
-    hard, said = (new.get("spec") or {}).get("hard") or {}, []
+    hard, said = spec_of(new).get("hard") or {}, []
     for name in ("cpu", "memory", "storage", "ephemeral-storage"):
         request = next((n for n in (f"requests.{name}", *([name] if name in ("cpu", "memory") else [])) if n in hard), "")
         limit = f"limits.{name}"
@@ -123,7 +123,7 @@ def warnings_on_write(new: Object, old: Object | None) -> list[str]:
 
 def _quota(limits: bool) -> Column:
     def read(quota: Object, _: datetime.datetime) -> str:
-        status = quota.get("status") or {}
+        status = status_of(quota)
         hard = {k: v for k, v in sorted((status.get("hard") or {}).items()) if k.startswith("limits.") is limits}
         return ", ".join(f"{k}: {(status.get('used') or {}).get(k, '0')}/{v}" for k, v in hard.items())
 

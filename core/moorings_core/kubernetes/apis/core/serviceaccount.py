@@ -8,7 +8,7 @@ from __future__ import annotations
 from moorings_core.base.scheme.field_errors import Path
 from moorings_core.base.scheme.printer_column import AGE, NAME
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 
 
 def set_defaults(obj: Object) -> None:
@@ -22,7 +22,7 @@ MOUNTABLE = "kubernetes.io/enforce-mountable-secrets"
 
 def warnings_on_write(new: Object, old: Object | None) -> list[str]:
     """Return the warnings about an annotation that a ServiceAccount gets."""
-    before, after = ((side or {"metadata": {}})["metadata"].get("annotations") or {} for side in (old, new))
+    before, after = (annotations_of(side or {"metadata": {}}) for side in (old, new))
     if MOUNTABLE in before or MOUNTABLE not in after:
         return []
     words = "deprecated in v1.32+; prefer separate namespaces to isolate access to mounted secrets"

@@ -14,7 +14,7 @@ from moorings_core.base.scheme.validation.selectors_tolerations import label_sel
 from moorings_core.kubernetes.apis.core.pod.validation.pod import template
 from moorings_core.kubernetes.apis.core.pod.validation.scheduling import shown_selector
 from moorings_core.kubernetes.apis.core.pod.warnings.pod import of_name, of_template
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 SPEC = Path("spec")
 ALWAYS = ("Always",)
@@ -101,7 +101,7 @@ def validate_template(spec: Object, kind: str) -> list[FieldError]:
 
 def _for_ever(spec: Object, kind: str) -> list[FieldError]:
     """Return what of a template's pods lets them end."""
-    pod, path, found = (spec.get("template") or {}).get("spec") or {}, SPEC / "template" / "spec", list[FieldError]()
+    pod, path, found = spec_of(spec.get("template") or {}), SPEC / "template" / "spec", list[FieldError]()
     if (policy := pod.get("restartPolicy", "Always")) != "Always":
         found.append(not_supported(path / "restartPolicy", policy, ALWAYS))
     if pod.get("activeDeadlineSeconds") is not None:

@@ -14,7 +14,7 @@ from moorings_core.base.scheme.validation.formats import named
 from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.flowcontrol.prioritylevelconfiguration import validate_status_update
 from moorings_core.kubernetes.apis.strategy import ALL_METADATA, Strategy
-from moorings_core.ports.objects import Object, condition_status
+from moorings_core.ports.objects import Object, condition_status, spec_of
 
 
 def set_defaults(obj: Object) -> None:
@@ -31,7 +31,7 @@ NAMESPACE_WORDS = "each member of this list must be '*' or a DNS-1123 label; "
 
 
 def validate(obj: Object) -> list[FieldError]:
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     found = _precedence(spec.get("matchingPrecedence", 0), obj["metadata"].get("name", ""))
     method = spec.get("distinguisherMethod")
     if method is not None and method.get("type") not in METHODS:

@@ -12,11 +12,11 @@ from moorings_core.base.scheme.field_errors import FieldError, Path, duplicate, 
 from moorings_core.base.scheme.printer_column import AGE, NAME, field_column
 from moorings_core.base.scheme.validation.declarative import mark_late
 from moorings_core.kubernetes.apis.strategy import ALL_METADATA, Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of, status_of
 
 
 def set_defaults(obj: Object) -> None:
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     exempt, limited = spec.get("exempt"), spec.get("limited")
     if exempt is not None:
         exempt.setdefault("nominalConcurrencyShares", 0)
@@ -42,7 +42,7 @@ PERCENT = "must be between 0 and 100, inclusive"
 
 
 def validate(obj: Object) -> list[FieldError]:
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     kind, exempt, limited = spec.get("type", ""), spec.get("exempt"), spec.get("limited")
     found: list[FieldError] = []
     if (obj["metadata"].get("name") == EXEMPT) != (kind == "Exempt"):
@@ -128,7 +128,7 @@ def _bits(queues: int, hand: int) -> int:
 def validate_status_update(new: Object, old: Object) -> list[FieldError]:
     """Validate the conditions of a level or of a flow schema."""
     path, found, seen = Path("status.conditions"), list[FieldError](), set[str]()
-    for i, condition in enumerate((new.get("status") or {}).get("conditions") or ()):
+    for i, condition in enumerate(status_of(new).get("conditions") or ()):
         kind = condition.get("type") or ""
         found += [duplicate(path.at(i) / "type", kind)] if kind in seen else []
         found += [] if kind else [required(path.at(i) / "type")]

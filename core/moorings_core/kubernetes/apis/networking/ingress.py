@@ -21,7 +21,7 @@ from moorings_core.base.values.names import subdomain
 from moorings_core.kubernetes.apis.core.replica_counts import STATUS
 from moorings_core.kubernetes.apis.core.service import warnings
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, spec_of, status_of
 
 SPEC = Path("spec")
 PATH_TYPES = ("Exact", "ImplementationSpecific", "Prefix")
@@ -31,7 +31,7 @@ CLASS_ANNOTATION = "kubernetes.io/ingress.class"
 
 
 def validate(obj: Object) -> list[FieldError]:
-    spec, given = obj.get("spec") or {}, (obj["metadata"].get("annotations") or {}).get(CLASS_ANNOTATION)
+    spec, given = spec_of(obj), annotations_of(obj).get(CLASS_ANNOTATION)
     backend, rules, name = spec.get("defaultBackend"), spec.get("rules"), spec.get("ingressClassName")
     found: list[FieldError] = []
     if backend is None and not rules:
@@ -115,7 +115,7 @@ def validate_object_reference(given: Object, path: Path) -> list[FieldError]:
 def validate_status_update(new: Object, old: Object) -> list[FieldError]:
     """Validate the load balancer addresses of an Ingress."""
     found: list[FieldError] = []
-    for i, given in enumerate(((new.get("status") or {}).get("loadBalancer") or {}).get("ingress") or ()):
+    for i, given in enumerate((status_of(new).get("loadBalancer") or {}).get("ingress") or ()):
         path, name = (STATUS / "loadBalancer" / "ingress").at(i), given.get("hostname") or ""
         found += address(given["ip"], path / "ip") if given.get("ip") else []
         if name and (complaint := subdomain(name)):
@@ -130,7 +130,7 @@ INGRESS_CLASS = "kubernetes.io/ingress.class"
 
 def warnings_on_write(new: Object, old: Object | None) -> list[str]:
     """Return the warnings about a new Ingress."""
-    annotated = INGRESS_CLASS in (new["metadata"].get("annotations") or {})
+    annotated = INGRESS_CLASS in annotations_of(new)
     if old is not None or not annotated or new["spec"].get("ingressClassName") is not None:
         return []
     return [f"annotation \"{INGRESS_CLASS}\" is deprecated, please use 'spec.ingressClassName' instead"]
@@ -143,7 +143,7 @@ def _hosts(ingress: Object, _: datetime.datetime) -> str:
 
 
 def _balancer(ingress: Object, _: datetime.datetime) -> str:
-    given = ((ingress.get("status") or {}).get("loadBalancer") or {}).get("ingress") or ()
+    given = (status_of(ingress).get("loadBalancer") or {}).get("ingress") or ()
     return ",".join(filter(None, (i.get("ip") or i.get("hostname", "") for i in given)))
 
 

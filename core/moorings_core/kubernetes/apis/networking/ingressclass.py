@@ -13,7 +13,7 @@ from moorings_core.base.scheme.validation.formats import domain_path, named
 from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.networking.ingress import validate_object_reference
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 SPEC = Path("spec")
 
@@ -29,7 +29,7 @@ MAX_CONTROLLER_LENGTH = 250
 
 
 def validate(obj: Object) -> list[FieldError]:
-    spec, path = obj.get("spec") or {}, SPEC / "controller"
+    spec, path = spec_of(obj), SPEC / "controller"
     controller, parameters = spec.get("controller", ""), spec.get("parameters")
     found = [too_long(path, MAX_CONTROLLER_LENGTH)] if len(controller) > MAX_CONTROLLER_LENGTH else []
     found += domain_path(controller, path)
@@ -53,12 +53,12 @@ def _scope(parameters: Object, path: Path) -> list[FieldError]:
 
 
 def validate_update(new: Object, old: Object) -> list[FieldError]:
-    after, before = ((o.get("spec") or {}).get("controller", "") for o in (new, old))
+    after, before = (spec_of(o).get("controller", "") for o in (new, old))
     return [] if after == before else [invalid(SPEC / "controller", after, "field is immutable")]
 
 
 def _parameters(ingress_class: Object, _: datetime.datetime) -> str:
-    given = (ingress_class.get("spec") or {}).get("parameters")
+    given = spec_of(ingress_class).get("parameters")
     if not given:
         return NONE
     return f"{given['kind']}.{given['apiGroup']}/{given['name']}" if given.get("apiGroup") else f"{given['kind']}/{given['name']}"

@@ -7,14 +7,14 @@ from moorings_core.base.scheme.printer_column import AGE, NAME, Column
 from moorings_core.base.scheme.validation.declarative import mark_late
 from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 PARENT = Path("spec.parentRef")
 IMMUTABLE = "field is immutable"
 
 
 def validate(obj: Object) -> list[FieldError]:
-    parent = (obj.get("spec") or {}).get("parentRef")
+    parent = spec_of(obj).get("parentRef")
     if parent is None:
         return [required(PARENT)]
     found: list[FieldError] = []

@@ -14,7 +14,7 @@ from moorings_core.base.scheme.validation.selectors_tolerations import label_sel
 from moorings_core.base.scheme.warnings.addresses import cidr
 from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 SPEC = Path("spec")
 
@@ -34,7 +34,7 @@ PROTOCOLS = ("TCP", "UDP", "SCTP")
 
 
 def validate(obj: Object) -> list[FieldError]:
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     found = label_selector(spec.get("podSelector"), SPEC / "podSelector")
     declared: list[FieldError] = []
     for direction, peers in (("ingress", "from"), ("egress", "to")):

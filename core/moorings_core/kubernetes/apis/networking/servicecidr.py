@@ -12,14 +12,14 @@ from moorings_core.base.addresses import family_of
 from moorings_core.base.scheme.field_errors import FieldError, Path, invalid, required
 from moorings_core.base.scheme.printer_column import AGE, NAME, Column
 from moorings_core.kubernetes.apis.strategy import ALL_METADATA, Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 CIDRS = Path("spec.cidrs")
 IMMUTABLE = "field is immutable"
 
 
 def validate(obj: Object) -> list[FieldError]:
-    cidrs = (obj.get("spec") or {}).get("cidrs") or []
+    cidrs = spec_of(obj).get("cidrs") or []
     if not cidrs:
         return [required(CIDRS, "at least one CIDR required")]
     if len(cidrs) > 2:

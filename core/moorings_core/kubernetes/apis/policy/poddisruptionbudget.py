@@ -10,7 +10,7 @@ from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.core.pod.validation.scheduling import shown_selector
 from moorings_core.kubernetes.apis.core.workload import count_or_share, no_more_than_all
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of, status_of
 
 SPEC = Path("spec")
 
@@ -26,7 +26,7 @@ _BUDGET = (("MinAvailable", "minAvailable"), ("Selector", "selector"), ("MaxUnav
 
 
 def validate(obj: Object) -> list[FieldError]:
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     fields, policy = ("minAvailable", "maxUnavailable"), spec.get("unhealthyPodEvictionPolicy")
     found: list[FieldError] = []
     if all(spec.get(field) is not None for field in fields):
@@ -42,7 +42,7 @@ def validate(obj: Object) -> list[FieldError]:
 
 
 def validate_status_update(new: Object, old: Object) -> list[FieldError]:
-    status, path = new.get("status") or {}, Path("status")
+    status, path = status_of(new), Path("status")
     found = conditions(status.get("conditions"), path / "conditions")
     counts = ((field, status.get(field) or 0) for field in ("disruptionsAllowed", "currentHealthy", "desiredHealthy", "expectedPods"))
     return found + [invalid(path / field, count, "must be greater than or equal to 0") for field, count in counts if count < 0]

@@ -12,13 +12,13 @@ from moorings_core.base.scheme.validation.resource_names import is_extended
 from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.resource import devices
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 SPEC = Path("spec")
 
 
 def validate(obj: Object) -> list[FieldError]:
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     chosen, config, name = spec.get("selectors") or (), spec.get("config") or (), spec.get("extendedResourceName")
     found = devices.selectors(chosen, SPEC / "selectors")
     if len(config) <= devices.MAX_CONFIG:

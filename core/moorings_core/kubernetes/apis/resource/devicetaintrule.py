@@ -12,7 +12,7 @@ from moorings_core.base.scheme.validation.formats import driver_name, named
 from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.resource import devices
 from moorings_core.kubernetes.apis.strategy import ALL_METADATA, Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of, status_of
 
 SELECTOR = Path("spec") / "deviceSelector"
 TAINT = Path("spec") / "taint"
@@ -34,7 +34,7 @@ def prepare_for_update(new: Object, old: Object, subresource: str) -> None:
 
 def validate(rule: Object) -> list[FieldError]:
     """Source: upstream's pkg/apis/resource/validation."""
-    selector = (rule.get("spec") or {}).get("deviceSelector") or {}
+    selector = spec_of(rule).get("deviceSelector") or {}
     checks = {"driver": driver_name, "pool": devices.pool_name, "device": _device_name}
     found = [
         error for field, check in checks.items() if selector.get(field) is not None for error in check(selector[field], SELECTOR / field)
@@ -43,7 +43,7 @@ def validate(rule: Object) -> list[FieldError]:
 
 
 def validate_status_update(new: Object, old: Object) -> list[FieldError]:
-    listed = (new.get("status") or {}).get("conditions") or ()
+    listed = status_of(new).get("conditions") or ()
     return conditions(listed, CONDITIONS) + ([too_many(CONDITIONS, len(listed), MAX_CONDITIONS)] if len(listed) > MAX_CONDITIONS else [])
 
 
@@ -52,7 +52,7 @@ def _device_name(name: str, path: Path) -> list[FieldError]:
 
 
 def _taint(rule: Object) -> Object:
-    return (rule.get("spec") or {}).get("taint") or {}
+    return spec_of(rule).get("taint") or {}
 
 
 def _now() -> str:

@@ -11,21 +11,19 @@ from moorings_core.kubernetes.apis.resource import devices
 from moorings_core.kubernetes.apis.resource.resourceclaim.defaults import set_claim_spec_defaults
 from moorings_core.kubernetes.apis.resource.resourceclaim.validation import validate_claim_spec
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 SPEC = Path("spec")
 IMMUTABLE = "field is immutable"
 
 
 def set_defaults(obj: Object) -> None:
-    set_claim_spec_defaults((obj.get("spec") or {}).get("spec") or {})
+    set_claim_spec_defaults(spec_of(spec_of(obj)))
 
 
 def validate(obj: Object) -> list[FieldError]:
-    spec = obj.get("spec") or {}
-    return devices.template_metadata(spec.get("metadata") or {}, SPEC / "metadata") + validate_claim_spec(
-        spec.get("spec") or {}, SPEC / "spec"
-    )
+    spec = spec_of(obj)
+    return devices.template_metadata(spec.get("metadata") or {}, SPEC / "metadata") + validate_claim_spec(spec_of(spec), SPEC / "spec")
 
 
 def validate_update(new: Object, old: Object) -> list[FieldError]:

@@ -8,7 +8,7 @@ from moorings_core.base.scheme.printer_column import AGE, NAME, Column, field_co
 from moorings_core.base.scheme.validation.conditions import conditions
 from moorings_core.base.scheme.validation.declarative import long_name, mark_late, short_name
 from moorings_core.kubernetes.apis.strategy import ALL_METADATA, Strategy
-from moorings_core.ports.objects import Object, condition_of
+from moorings_core.ports.objects import Object, condition_of, status_of
 
 from .group_validation import DISABLED, immutable, validate_group, validate_group_update
 
@@ -32,7 +32,7 @@ def validate_update(new: Object, old: Object) -> list[FieldError]:
 
 
 def validate_status_update(new: Object, old: Object) -> list[FieldError]:
-    return conditions((new.get("status") or {}).get("conditions"), Path("status.conditions"))
+    return conditions(status_of(new).get("conditions"), Path("status.conditions"))
 
 
 def _status(obj: Object) -> str:

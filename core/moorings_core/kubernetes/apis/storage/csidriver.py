@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from moorings_core.base.scheme.field_errors import FieldError, Path, duplicate, invalid, not_supported
 from moorings_core.base.scheme.printer_column import AGE, NAME, NONE, UNSET, Column, field_column
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 SPEC = Path("spec")
 IMMUTABLE = "field is immutable"
@@ -36,7 +36,7 @@ MIN_PERIOD_SECONDS = 10
 
 
 def validate(obj: Object) -> list[FieldError]:
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     tokens, in_secrets, period = (
         spec.get(f) for f in ("tokenRequests", "serviceAccountTokenInSecrets", "nodeAllocatableUpdatePeriodSeconds")
     )

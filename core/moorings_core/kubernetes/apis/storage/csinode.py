@@ -12,7 +12,7 @@ from moorings_core.base.scheme.printer_column import AGE, NAME
 from moorings_core.base.scheme.validation.formats import driver_name, qualified
 from moorings_core.kubernetes.apis.common_columns import count_column
 from moorings_core.kubernetes.apis.strategy import ALL_METADATA, Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 SPEC = Path("spec")
 IMMUTABLE = "field is immutable"
@@ -22,7 +22,7 @@ MAX_NODE_ID_LENGTH = 256
 def validate(obj: Object) -> list[FieldError]:
     found: list[FieldError] = []
     seen: set[str] = set()
-    for i, driver in enumerate((obj.get("spec") or {}).get("drivers") or ()):
+    for i, driver in enumerate(spec_of(obj).get("drivers") or ()):
         path, name, node = (SPEC / "drivers").at(i), driver.get("name", ""), driver.get("nodeID", "")
         found += driver_name(name, path / "name")
         if not node:
@@ -51,8 +51,8 @@ def _keys(keys: Sequence[str], path: Path) -> list[FieldError]:
 
 def validate_update(new: Object, old: Object) -> list[FieldError]:
     """A driver that is known on a node may change how many volumes it holds, nothing else."""
-    before = {d.get("name"): _fixed(d) for d in (old.get("spec") or {}).get("drivers") or ()}
-    after = [_fixed(d) for d in (new.get("spec") or {}).get("drivers") or ()]
+    before = {d.get("name"): _fixed(d) for d in spec_of(old).get("drivers") or ()}
+    after = [_fixed(d) for d in spec_of(new).get("drivers") or ()]
     return [invalid(SPEC / "drivers", d, IMMUTABLE) for d in after if d.get("name") in before and before[d.get("name")] != d]
 
 

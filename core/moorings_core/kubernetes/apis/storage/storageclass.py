@@ -16,7 +16,7 @@ from moorings_core.base.scheme.validation import declarative
 from moorings_core.base.scheme.validation.formats import qualified
 from moorings_core.base.scheme.warnings.node_labels import DEPRECATED
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 IMMUTABLE = "field is immutable"
 
@@ -96,7 +96,7 @@ def warnings_on_write(new: Object, old: Object | None) -> list[str]:
 
 
 def _default_class(obj: Object, _: datetime.datetime) -> str:
-    return f"{obj['metadata']['name']} (default)" if is_default(obj) else str(obj["metadata"]["name"])
+    return f"{name_of(obj)} (default)" if is_default(obj) else str(name_of(obj))
 
 
 STRATEGY = Strategy(

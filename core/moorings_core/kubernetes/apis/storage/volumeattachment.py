@@ -14,7 +14,7 @@ from moorings_core.kubernetes.apis.core.persistentvolume.sources import source
 from moorings_core.kubernetes.apis.core.persistentvolumeclaim.validation import validate_access_modes
 from moorings_core.kubernetes.apis.storage.storageclass import validate_immutable_fields
 from moorings_core.kubernetes.apis.strategy import ALL_METADATA, Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 SPEC = Path("spec")
 
@@ -46,7 +46,7 @@ def _inline(spec: Object, path: Path) -> list[FieldError]:
 
 
 def validate(obj: Object) -> list[FieldError]:
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     given, where = spec.get("source") or {}, SPEC / "source"
     volume, inline = given.get("persistentVolumeName"), given.get("inlineVolumeSpec")
     one = "must specify exactly one of inlineVolumeSpec and persistentVolumeName"
@@ -69,9 +69,7 @@ def validate_update(new: Object, old: Object) -> list[FieldError]:
         return validate(new)
     # a part of what may not change is not looked at by what is declared on it
     found = [error for error in validate(new) if not error.late]
-    return (
-        driver_name((new.get("spec") or {}).get("attacher") or "", SPEC / "attacher") + found + validate_immutable_fields("spec")(new, old)
-    )
+    return driver_name(spec_of(new).get("attacher") or "", SPEC / "attacher") + found + validate_immutable_fields("spec")(new, old)
 
 
 STRATEGY = Strategy(

@@ -13,7 +13,7 @@ from moorings_core.kubernetes.controllers import pods
 from moorings_core.kubernetes.controllers.framework import Intent, LiveRead, PendingEvent, Result, View
 from moorings_core.ports.client import Create, Patch
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, namespace_of, spec_of, status_of, uid_of
 
 ANNOTATION = "resource.kubernetes.io/pod-claim-name"
 BY_POD = "pod"
@@ -30,7 +30,7 @@ def generate(pod: Object, view: View) -> Result:
     """Return the next step: the missing claims, or once all are there the pod's status."""
     if not pods.is_active(pod):
         return Result()
-    namespace, names = pod["metadata"]["namespace"], claim_names(pod)
+    namespace, names = namespace_of(pod), claim_names(pod)
     uncached = [entry for entry in templates_of(pod) if names[entry] != "" and not _is_cached(pod, names[entry], view)]
     reads = {entry: LiveRead(RESOURCE_CLAIMS, namespace, name) for entry in uncached if (name := names[entry])}
     if unread := [read for read in reads.values() if read not in view.answers]:
@@ -43,7 +43,7 @@ def generate(pod: Object, view: View) -> Result:
 
 
 def _is_cached(pod: Object, name: str | None, view: View) -> bool:
-    claim = view.get(RESOURCE_CLAIMS, name, pod["metadata"]["namespace"]) if name else None
+    claim = view.get(RESOURCE_CLAIMS, name, namespace_of(pod)) if name else None
     return claim is not None and is_owner(pod, claim)
 
 
@@ -54,14 +54,14 @@ def _is_lost(pod: Object, answer: object) -> bool:
 
 
 def _made_for(pod: Object, view: View) -> dict[str, str]:
-    owned = (claim["metadata"] for claim in view.by_index(RESOURCE_CLAIMS, BY_POD, pod["metadata"]["uid"]) if is_owner(pod, claim))
+    owned = (claim["metadata"] for claim in view.by_index(RESOURCE_CLAIMS, BY_POD, uid_of(pod)) if is_owner(pod, claim))
     return {(metadata.get("annotations") or {}).get(ANNOTATION, ""): metadata["name"] for metadata in owned}
 
 
 def _create(pod: Object, entries: list[str], view: View) -> Result:
     intents, events, names = [], [], templates_of(pod)
     for entry in entries:
-        template = view.get(RESOURCE_CLAIM_TEMPLATES, names[entry], pod["metadata"]["namespace"])
+        template = view.get(RESOURCE_CLAIM_TEMPLATES, names[entry], namespace_of(pod))
         if template is None:
             events.append(_failure(pod, entry, f'resource claim template "{names[entry]}" not found'))
         else:
@@ -83,7 +83,7 @@ def _claim(pod: Object, entry: str, template: Object) -> Object:
         "annotations": {**(given.get("annotations") or {}), ANNOTATION: entry},
         **({"labels": given["labels"]} if given.get("labels") else {}),
     }
-    return {"apiVersion": RESOURCE_CLAIMS.api_version, "kind": "ResourceClaim", "metadata": metadata, "spec": template.get("spec") or {}}
+    return {"apiVersion": RESOURCE_CLAIMS.api_version, "kind": "ResourceClaim", "metadata": metadata, "spec": spec_of(template)}
 
 
 def _prefix(pod: str, entry: str) -> str:
@@ -96,7 +96,7 @@ def _prefix(pod: str, entry: str) -> str:
 
 def _record(pod: Object, names: Mapping[str, str]) -> Intent:
     metadata = pod["metadata"]
-    kept = [status for status in (pod.get("status") or {}).get("resourceClaimStatuses") or () if status["name"] not in names]
+    kept = [status for status in status_of(pod).get("resourceClaimStatuses") or () if status["name"] not in names]
     statuses = [*kept, *({"name": entry, "resourceClaimName": name} for entry, name in names.items())]
     patch = {"metadata": {"uid": metadata["uid"]}, "status": {"resourceClaimStatuses": sorted(statuses, key=lambda s: s["name"])}}
     return Intent(Patch(PODS, metadata["namespace"], metadata["name"], patch, subresource="status"), ignored_errors=(NotFound,))

@@ -11,7 +11,7 @@ from moorings_core.kubernetes.controllers import pods, writes
 from moorings_core.kubernetes.controllers.controller_ref import controller_of
 from moorings_core.kubernetes.controllers.framework import Intent, LiveRead, Result, View
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Object, finalizers_of, is_deleting
+from moorings_core.ports.objects import Object, finalizers_of, is_deleting, name_of, namespace_of, uid_of
 
 FINALIZER = "resource.kubernetes.io/delete-protection"
 """The scheduler's: a claim without it was allocated by another client, and stays so."""
@@ -27,7 +27,7 @@ def is_done(pod: Object) -> bool:
 
 def reserve(claim: Object, view: View) -> Result:
     """Return the next step for a claim."""
-    namespace, before = claim["metadata"]["namespace"], consumers(claim)
+    namespace, before = namespace_of(claim), consumers(claim)
     uncached = [LiveRead(PODS, namespace, c["name"]) for c in before if _is_pod(c) and _cached(c, namespace, view) is None]
     if unread := [read for read in uncached if read not in view.answers]:
         return Result(reads=unread)
@@ -53,7 +53,7 @@ def _is_protected(claim: Object) -> bool:
 
 def _cached(reference: Object, namespace: str, view: View) -> Object | None:
     pod = view.get(PODS, reference["name"], namespace)
-    return pod if pod is not None and pod["metadata"]["uid"] == reference["uid"] else None
+    return pod if pod is not None and uid_of(pod) == reference["uid"] else None
 
 
 def _may_run(consumer: Object, namespace: str, view: View) -> bool:
@@ -61,7 +61,7 @@ def _may_run(consumer: Object, namespace: str, view: View) -> bool:
     pod = _cached(consumer, namespace, view) or view.answers[LiveRead(PODS, namespace, consumer["name"])]
     if isinstance(pod, ApiError) and not isinstance(pod, NotFound):
         raise pod
-    return isinstance(pod, dict) and pod["metadata"]["uid"] == consumer["uid"] and not is_done(pod)
+    return isinstance(pod, dict) and uid_of(pod) == consumer["uid"] and not is_done(pod)
 
 
 def _newcomers(claim: Object, view: View) -> list[Object]:
@@ -70,9 +70,9 @@ def _newcomers(claim: Object, view: View) -> list[Object]:
     if not is_allocated(claim) or "deletionTimestamp" in metadata:
         return []
     return [
-        {"resource": "pods", "name": pod["metadata"]["name"], "uid": pod["metadata"]["uid"]}
+        {"resource": "pods", "name": name_of(pod), "uid": uid_of(pod)}
         for pod in view.by_index(PODS, BY_NEED, f"{metadata['namespace']}/claim/{metadata['name']}")
-        if pod["metadata"]["uid"] not in reserved and (is_owner(pod, claim) or not used_claims(pod)[metadata["name"]])
+        if uid_of(pod) not in reserved and (is_owner(pod, claim) or not used_claims(pod)[metadata["name"]])
     ]
 
 
@@ -88,5 +88,5 @@ def _clean_up(claim: Object, view: View) -> list[Intent]:
     if "deletionTimestamp" in claim["metadata"]:
         return _reserved_for(claim, []) if is_allocated(claim) else release(claim)
     owner = controller_of(claim)
-    pod = _cached(owner, claim["metadata"]["namespace"], view) if owner is not None else None
+    pod = _cached(owner, namespace_of(claim), view) if owner is not None else None
     return [writes.delete(RESOURCE_CLAIMS, claim)] if pod is not None and is_done(pod) else []

@@ -13,7 +13,7 @@ from moorings_core.client.resources import PODS, RESOURCE_CLAIM_TEMPLATES, RESOU
 from moorings_core.kubernetes.controllers import pods
 from moorings_core.kubernetes.controllers.controller_ref import controller_of
 from moorings_core.kubernetes.controllers.framework import Result, View, Watch, WorkKey
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, namespace_of, uid_of
 
 from .generated_claims import BY_POD, generate, templates_of
 from .reservations import BY_NEED, is_done, release, reserve
@@ -51,7 +51,7 @@ class ResourceClaimController:
 def _needs(pod: Object) -> Sequence[str]:
     if not has_claims(pod) or not pods.is_active(pod):
         return ()
-    namespace, claims = pod["metadata"]["namespace"], used_claims(pod) if pod["spec"].get("nodeName") else ()
+    namespace, claims = namespace_of(pod), used_claims(pod) if pod["spec"].get("nodeName") else ()
     return [*(f"{namespace}/claim/{name}" for name in claims), *(f"{namespace}/template/{name}" for name in templates_of(pod).values())]
 
 
@@ -68,21 +68,21 @@ def _pod_changed(view: View, old: Object | None, new: Object | None) -> Iterable
 
 
 def _facts(pod: Object) -> object:
-    return pod["metadata"]["uid"], pod["spec"].get("nodeName"), is_done(pod), used_claims(pod)
+    return uid_of(pod), pod["spec"].get("nodeName"), is_done(pod), used_claims(pod)
 
 
 def _work_of(pod: Object, view: View) -> Iterable[WorkKey]:
     metadata = pod["metadata"]
     if templates_of(pod):
         yield metadata["namespace"], POD, metadata["name"]
-    related = [claim["metadata"]["name"] for claim in view.by_index(RESOURCE_CLAIMS, BY_POD, metadata["uid"])]
+    related = [name_of(claim) for claim in view.by_index(RESOURCE_CLAIMS, BY_POD, metadata["uid"])]
     for name in (*related, *(used_claims(pod) if pod["spec"].get("nodeName") else ())):
         yield metadata["namespace"], CLAIM, name
 
 
 def _claim_changed(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     claim = new or old or {}
-    namespace, name, owner = claim["metadata"]["namespace"], claim["metadata"]["name"], controller_of(claim)
+    namespace, name, owner = namespace_of(claim), name_of(claim), controller_of(claim)
     if new is not None:
         yield namespace, CLAIM, name
     if old is None or new is None:
@@ -94,6 +94,6 @@ def _claim_changed(view: View, old: Object | None, new: Object | None) -> Iterab
 
 def _template_changed(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     if old is None and new is not None:
-        namespace, name = new["metadata"]["namespace"], new["metadata"]["name"]
+        namespace, name = namespace_of(new), name_of(new)
         for pod in view.by_index(PODS, BY_NEED, f"{namespace}/template/{name}"):
-            yield namespace, POD, pod["metadata"]["name"]
+            yield namespace, POD, name_of(pod)

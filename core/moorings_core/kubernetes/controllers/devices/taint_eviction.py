@@ -14,7 +14,7 @@ from moorings_core.client.resources import DEVICE_TAINT_RULES, PODS, RESOURCE_CL
 from moorings_core.kubernetes.controllers import conditions, pods, writes
 from moorings_core.kubernetes.controllers.framework import PendingEvent, Result, View, Watch, WorkKey
 from moorings_core.kubernetes.controllers.tainteviction import disrupt
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, key_of, namespace_of, uid_of
 
 from . import taints
 from .taint_rule_status import is_observed, selected_claims, update_status
@@ -86,8 +86,8 @@ class DeviceTaintEvictionController:
             return Result()
         if is_observed(rule) and counted is not None and (left := STATUS_SECONDS - (now - counted).total_seconds()) > 0:
             return Result(requeue_after=left)
-        intents = update_status(rule, view, self._evicted[rule["metadata"]["uid"]], now)
-        self._counted[name] = (rule["metadata"]["uid"], now)
+        intents = update_status(rule, view, self._evicted[uid_of(rule)], now)
+        self._counted[name] = (uid_of(rule), now)
         return Result(intents)
 
 
@@ -102,12 +102,12 @@ def _tainted(resource_slice: Object) -> Sequence[str]:
 
 
 def _claims_of(pod: Object, view: View) -> list[Object]:
-    claims = (view.get(RESOURCE_CLAIMS, name, pod["metadata"]["namespace"]) for name in used_claims(pod))
+    claims = (view.get(RESOURCE_CLAIMS, name, namespace_of(pod)) for name in used_claims(pod))
     return [claim for claim in claims if claim is not None and is_reserved_for(pod, claim)]
 
 
 def _consumers(claims: Iterable[Object]) -> set[WorkKey]:
-    return {(claim["metadata"]["namespace"], consumer["name"]) for claim in claims for consumer in consumers(claim)}
+    return {(namespace_of(claim), consumer["name"]) for claim in claims for consumer in consumers(claim)}
 
 
 def _rules(claims: Iterable[Object], view: View) -> list[WorkKey]:
@@ -123,7 +123,7 @@ def _pod_changed(view: View, old: Object | None, new: Object | None) -> Iterable
 
 
 def _facts(pod: Object) -> object:
-    return pod["metadata"]["uid"], pod["spec"].get("nodeName"), pods.is_active(pod), used_claims(pod)
+    return uid_of(pod), pod["spec"].get("nodeName"), pods.is_active(pod), used_claims(pod)
 
 
 def _claim_changed(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
@@ -131,7 +131,7 @@ def _claim_changed(view: View, old: Object | None, new: Object | None) -> Iterab
     if old is None or new is None or allocated_devices(old) != allocated_devices(new):
         return *_consumers(claims), *_rules(claims, view)
     changed = {(c["name"], c["uid"]) for c in consumers(old)} ^ {(c["name"], c["uid"]) for c in consumers(new)}
-    return [*((new["metadata"]["namespace"], name) for name, _ in changed), *_rules([new] if changed else [], view)]
+    return [*((namespace_of(new), name) for name, _ in changed), *_rules([new] if changed else [], view)]
 
 
 def _slice_changed(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:

@@ -13,7 +13,7 @@ from moorings_core.client.resources import DEVICE_TAINT_RULES, RESOURCE_CLAIMS, 
 from moorings_core.kubernetes.controllers import conditions, timestamps, writes
 from moorings_core.kubernetes.controllers.framework import Intent, View
 from moorings_core.kubernetes.controllers.framework.offload import ReadsLargeObject
-from moorings_core.ports.objects import Key, Object, condition_of, key_of
+from moorings_core.ports.objects import Key, Object, condition_of, key_of, status_of
 
 from .taints import BY_SELECTOR, NO_EXECUTE, is_current, selector_of, selectors_matching, tolerated_for, users_of
 
@@ -42,7 +42,7 @@ def update_status(rule: Object, view: View, evicted: int, now: datetime) -> list
     reason, message = _summary(rule, view, evicted)
     message += f" {_count(evicted, 'pod')} evicted since starting the controller." if evicted else ""
     new = {"type": CONDITION, "status": str(reason == "PodsPendingEviction"), "reason": reason, "message": message.strip()}
-    old, status = condition_of(rule, CONDITION) or {}, rule.get("status") or {}
+    old, status = condition_of(rule, CONDITION) or {}, status_of(rule)
     if is_observed(rule) and all(old.get(field, "") == value for field, value in new.items()):
         return []
     condition = {**new, "observedGeneration": rule["metadata"].get("generation"), "lastTransitionTime": timestamps.stamp(now)}

@@ -13,7 +13,7 @@ from moorings_core.base.component_helpers.pod_claims import allocated_devices, c
 from moorings_core.client.resources import DEVICE_TAINT_RULES, PODS, RESOURCE_SLICES
 from moorings_core.kubernetes.controllers import pods, timestamps
 from moorings_core.kubernetes.controllers.framework import View
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, namespace_of, uid_of
 
 NO_EXECUTE = "NoExecute"
 # Indexes. A selector is "DRIVER POOL DEVICE", with * for any: rules are found by theirs, claims by all that match their devices.
@@ -63,14 +63,14 @@ def is_current(resource_slice: Object, view: View) -> bool:
 def users_of(claim: Object, view: View) -> Iterator[Object]:
     """Yield the active pods on nodes that use a claim."""
     for consumer in consumers(claim):
-        pod = view.get(PODS, consumer["name"], claim["metadata"]["namespace"])
-        if pod is not None and pod["metadata"]["uid"] == consumer["uid"] and uses(pod, claim):
+        pod = view.get(PODS, consumer["name"], namespace_of(claim))
+        if pod is not None and uid_of(pod) == consumer["uid"] and uses(pod, claim):
             yield pod
 
 
 def uses(pod: Object, claim: Object) -> bool:
     """Whether a pod for which a claim is reserved is active on a node, and names it."""
-    owned = used_claims(pod).get(claim["metadata"]["name"])
+    owned = used_claims(pod).get(name_of(claim))
     return bool(pod["spec"].get("nodeName")) and pods.is_active(pod) and owned is not None and (not owned or is_owner(pod, claim))
 
 
@@ -103,4 +103,4 @@ def _taints(result: Object, view: View) -> Iterator[tuple[Object, str]]:
     for selector in selectors:
         for rule in view.by_index(DEVICE_TAINT_RULES, BY_SELECTOR, selector):
             if rule["spec"]["taint"]["effect"] == NO_EXECUTE:
-                yield {"timeAdded": rule["metadata"].get("creationTimestamp"), **rule["spec"]["taint"]}, rule["metadata"]["uid"]
+                yield {"timeAdded": rule["metadata"].get("creationTimestamp"), **rule["spec"]["taint"]}, uid_of(rule)

@@ -19,7 +19,7 @@ from moorings_core.client.informer import Handler, IndexFunction, Informer, noti
 from moorings_core.client.large_objects import is_large
 from moorings_core.ports.client import ObjectList
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Key, Object, Resource, is_deleting, key_of
+from moorings_core.ports.objects import Key, Object, Resource, is_deleting, key_of, namespace_of
 
 from .index import Index
 from .offload import Locks, ReadsLargeObject, expect_work
@@ -47,7 +47,7 @@ class Cache:
         self._handlers: list[Handler] = []
         self.large: set[Key] = set()
         """The keys of the objects on which work may hold up an event loop"""
-        self.add_index("namespace", lambda obj: (obj["metadata"].get("namespace", ""),))
+        self.add_index("namespace", lambda obj: (namespace_of(obj),))
         self.add_index("uid", lambda obj: (obj["metadata"].get("uid", ""),))
 
     def __iter__(self) -> Iterator[Object]:
@@ -150,7 +150,7 @@ class Cache:
     def assume_deleted(self, key: Key, uid: str, when: str) -> None:
         """A delete of ours was accepted: until the informer tells more, the object counts as being deleted since `when`."""
         known = self._items.get(key)
-        if known is None or (uid and known["metadata"].get("uid") != uid) or known["metadata"].get("deletionTimestamp"):
+        if known is None or (uid and known["metadata"].get("uid") != uid) or is_deleting(known):
             return
         self._condemned[key] = (known["metadata"].get("uid", ""), when)
         self._hold(key, self._doomed(key, known))

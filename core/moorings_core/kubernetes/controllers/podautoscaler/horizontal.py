@@ -12,7 +12,7 @@ from moorings_core.client.resources import HORIZONTAL_POD_AUTOSCALERS
 from moorings_core.kubernetes.controllers import conditions, selected_pods, timestamps, writes
 from moorings_core.kubernetes.controllers.framework import Intent, LiveRead, PendingEvent, RawRead, Result, View, WorkKey
 from moorings_core.ports.client import Update
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of, name_of, namespace_of, status_of
 
 from .metrics import Failure, Proposal, ResourceOf, Workload, documents, failure, proposal
 from .replica_calculator import TOLERANCE, NoMetric, Tolerances
@@ -52,7 +52,7 @@ class Status:
 
     def __init__(self, autoscaler: Object, now: datetime) -> None:
         self._now, self._generation = now, autoscaler["metadata"].get("generation")
-        self._old = autoscaler.get("status") or {}
+        self._old = status_of(autoscaler)
         self._conditions = {condition["type"]: condition for condition in self._old.get("conditions") or ()}
 
     def say(self, kind: str, holds: bool, reason: str, message: str) -> None:
@@ -144,7 +144,7 @@ class AutoscalerSync:
 
     def _workload(self, scale: Object, others: Mapping[WorkKey, str]) -> Workload:
         """Return what is scaled. Raises NoMetric if its pods can't be distinguished from others."""
-        namespace, text = self.autoscaler["metadata"]["namespace"], scale["status"].get("selector", "")
+        namespace, text = namespace_of(self.autoscaler), scale["status"].get("selector", "")
         try:
             if not text:
                 raise self._ambiguous("SelectorRequired", "selector is required", "the HPA target's scale is missing a selector")
@@ -155,8 +155,8 @@ class AutoscalerSync:
         self.known.selector = text
         pods = selected_pods.selected(self.view, namespace, chosen)
         for key, selector in others.items():
-            if selector and any(parse_labels(selector).matches(pod["metadata"].get("labels") or {}) for pod in pods):
-                both = f"[{namespace}/{self.autoscaler['metadata']['name']} {'/'.join(key)}]"
+            if selector and any(parse_labels(selector).matches(labels_of(pod)) for pod in pods):
+                both = f"[{namespace}/{name_of(self.autoscaler)} {'/'.join(key)}]"
                 raise self._ambiguous("AmbiguousSelector", f"pods by selector {text} are controlled by more than one HPA (e.g. {both})")
         return Workload(namespace, text, pods, scale["spec"].get("replicas", 0), scale["status"].get("replicas", 0), self._near(), self.now)
 

@@ -19,7 +19,7 @@ from moorings_core.base.values.quantity import render, to_milli
 from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.framework import Answer, RawRead, Read
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from .replica_calculator import (
     Average,
@@ -174,7 +174,7 @@ def _usage(answer: Answer, resource: str, container: str) -> dict[str, Value]:
         used = [each["usage"].get(resource) for each in item["containers"] if container in ("", each["name"])]
         if used and None not in used:
             taken, window = timestamps.parse(item.get("timestamp")), seconds_of(item.get("window", "")) or 0
-            found[item["metadata"]["name"]] = Value(sum(map(to_milli, used)), taken, window)
+            found[name_of(item)] = Value(sum(map(to_milli, used)), taken, window)
     return found
 
 

@@ -15,7 +15,7 @@ from moorings_core.base.component_helpers.resource_lists import is_pod_level_res
 from moorings_core.base.component_helpers.sidecars import sidecars
 from moorings_core.base.values.quantity import to_milli
 from moorings_core.kubernetes.controllers import pods, timestamps
-from moorings_core.ports.objects import Object, condition_of, is_deleting
+from moorings_core.ports.objects import Object, condition_of, is_deleting, name_of
 
 MAX_REPLICAS = 2**31 - 1
 TOLERANCE = 0.1
@@ -148,7 +148,7 @@ def replicas_for_object_average(amount: int, each: int, current: int, near: Tole
 
 def requests(found: Sequence[Object], resource: str, container: str) -> dict[str, int]:
     """Return what each pod, or one container of each, requests. Raises NoMetric."""
-    return {pod["metadata"]["name"]: _requested(pod, resource, container) for pod in _some(found)}
+    return {name_of(pod): _requested(pod, resource, container) for pod in _some(found)}
 
 
 def _some(found: Sequence[Object]) -> Sequence[Object]:
@@ -172,7 +172,7 @@ def _up(value: float) -> int:
 def _grouped(found: Sequence[Object], values: Mapping[str, Value], *, cpu: bool, now: datetime) -> Groups:
     ready, unready, missing, ignored = 0, set(), set(), set()
     for pod in found:
-        name, phase = pod["metadata"]["name"], pods.phase(pod)
+        name, phase = name_of(pod), pods.phase(pod)
         if is_deleting(pod) or phase == "Failed":
             ignored.add(name)
         elif phase == "Pending":
@@ -199,7 +199,7 @@ def _only_begins(pod: Object, value: Value, now: datetime) -> bool:
 
 
 def _requested(pod: Object, resource: str, container: str) -> int:
-    spec, name = pod["spec"], pod["metadata"]["name"]
+    spec, name = pod["spec"], name_of(pod)
     if not container and any(is_pod_level_resource(each) for each in (spec.get("resources") or {}).get("requests") or {}):
         total = total_pod_resources(pod, "requests").get(resource)
         if total is None:

@@ -13,7 +13,7 @@ from moorings_core.base.scheme.kinds import Scheme
 from moorings_core.client.resources import HORIZONTAL_POD_AUTOSCALERS, PODS
 from moorings_core.kubernetes.controllers.framework import LiveRead, Result, View, Watch, WorkKey
 from moorings_core.kubernetes.controllers.scale_targets import DEFINITIONS, scale_targets
-from moorings_core.ports.objects import Object, Resource, key_of
+from moorings_core.ports.objects import Object, Resource, key_of, uid_of
 
 from .horizontal import AutoscalerState, AutoscalerSync, Scale
 from .replica_calculator import NoMetric
@@ -38,7 +38,7 @@ class AutoscalerController:
         if autoscaler is None:
             self._known.pop(key, None)
             return Result()
-        uid = autoscaler["metadata"]["uid"]
+        uid = uid_of(autoscaler)
         if key not in self._known or self._known[key].uid != uid:
             self._known[key] = AutoscalerState(uid)
         look = AutoscalerSync(autoscaler, self._known[key], view, now)

@@ -28,7 +28,7 @@ from moorings_core.kubernetes.controllers.framework import Intent, PendingEvent,
 from moorings_core.kubernetes.controllers.nodelifecycle import by_node
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
-from moorings_core.ports.objects import Object, condition_of, is_deleting, key_of
+from moorings_core.ports.objects import Object, condition_of, is_deleting, key_of, name_of, namespace_of, status_of, uid_of
 
 from . import volumes_attached
 
@@ -89,7 +89,7 @@ class AttachDetachController:
         notes: list[PendingEvent] = []
         again: list[float] = []
         for node, attachment in present.items():
-            if node not in wanted and not attachment["metadata"].get("deletionTimestamp"):
+            if node not in wanted and not is_deleting(attachment):
                 if _needs_none(attachment, view):
                     wait = max(0.0, SETTLED_SECONDS - timestamps.since(attachment["metadata"].get("creationTimestamp"), now))
                 elif _is_fenced(view, attachment["spec"]["attacher"], node):
@@ -121,12 +121,12 @@ def claim_keys(pod: Object) -> Sequence[str]:
     """Return "namespace/name" of the claims that a pod on a node uses."""
     if not pod["spec"].get("nodeName"):
         return []
-    namespace, found = pod["metadata"]["namespace"], []
+    namespace, found = namespace_of(pod), []
     for volume in pod["spec"].get("volumes") or ():
         if claim := volume.get("persistentVolumeClaim"):
             found.append(f"{namespace}/{claim['claimName']}")
         elif volume.get("ephemeral"):
-            found.append(f"{namespace}/{pod['metadata']['name']}-{volume['name']}")
+            found.append(f"{namespace}/{name_of(pod)}-{volume['name']}")
     return [] if found and pods.is_finished(pod) else found
 
 
@@ -150,9 +150,9 @@ def _wanted(volume: Object, view: View, only: str) -> dict[str, list[Object]]:
     if not csi or not reference.get("name") or not _attaches(view.get(CSI_DRIVERS, csi["driver"])):
         return {}
     claim = view.get(PERSISTENT_VOLUME_CLAIMS, reference["name"], reference.get("namespace", ""))
-    if claim is None or claim["metadata"]["uid"] != reference.get("uid"):
+    if claim is None or uid_of(claim) != reference.get("uid"):
         return {}
-    if claim["spec"].get("volumeName") not in (None, "", volume["metadata"]["name"]):
+    if claim["spec"].get("volumeName") not in (None, "", name_of(volume)):
         return {}  # the claim was moved to another volume
     found: dict[str, list[Object]] = {}
     name = "/".join(key_of(claim))
@@ -200,18 +200,18 @@ def attachment_of(volume: Object, node: str) -> Object:
         "apiVersion": "storage.k8s.io/v1",
         "kind": "VolumeAttachment",
         "metadata": {"name": attachment_name(csi["driver"], csi["volumeHandle"], node)},
-        "spec": {"attacher": csi["driver"], "nodeName": node, "source": {"persistentVolumeName": volume["metadata"]["name"]}},
+        "spec": {"attacher": csi["driver"], "nodeName": node, "source": {"persistentVolumeName": name_of(volume)}},
     }
 
 
 def _taken(pod: Object, volume: Object, nodes: Sequence[str]) -> PendingEvent:
-    where = f'Multi-Attach error for volume "{volume["metadata"]["name"]}": it is attached to {", ".join(sorted(nodes))}'
+    where = f'Multi-Attach error for volume "{name_of(volume)}": it is attached to {", ".join(sorted(nodes))}'
     return PendingEvent(pod, "Warning", "FailedAttachVolume", f"{where} and cannot be attached to {pod['spec']['nodeName']}")
 
 
 def _failed(attachment: Object, volume: Object, now: datetime) -> tuple[str, float]:
     """Return why a volume is not attached, "" while that may just take its time, and the seconds after which it does not any more."""
-    status = attachment.get("status") or {}
+    status = status_of(attachment)
     if status.get("attached"):
         return "", 0
     if status.get("attachError"):
@@ -225,12 +225,12 @@ def _failed(attachment: Object, volume: Object, now: datetime) -> tuple[str, flo
 
 
 def _not_attached(pod: Object, volume: Object, reason: str) -> PendingEvent:
-    text = f'AttachVolume.Attach failed for volume "{volume["metadata"]["name"]}" : {reason}'
+    text = f'AttachVolume.Attach failed for volume "{name_of(volume)}" : {reason}'
     return PendingEvent(pod, "Warning", "FailedAttachVolume", text)
 
 
 def _attached(pod: Object, volume: Object) -> PendingEvent:
-    text = f'AttachVolume.Attach succeeded for volume "{volume["metadata"]["name"]}" '
+    text = f'AttachVolume.Attach succeeded for volume "{name_of(volume)}" '
     return PendingEvent(pod, "Normal", "SuccessfulAttachVolume", text)
 
 
@@ -253,7 +253,7 @@ def _name(volume: Object) -> str:
 
 def _is_ours(attachment: Object) -> bool:
     """Whether an attachment has a name as this controller gives them: what others make is theirs to remove."""
-    return is_attachment_name(attachment["metadata"]["name"])
+    return is_attachment_name(name_of(attachment))
 
 
 def _attached_volume(attachment: Object) -> str:
@@ -264,14 +264,14 @@ def _itself(view: View, old: Object | None, new: Object | None) -> Iterable[Work
     volume = new or old
     assert volume is not None
     if "csi" in volume["spec"]:
-        yield "", volume["metadata"]["name"]
+        yield "", name_of(volume)
     if old is None:  # its attachments may have reached their cache first
-        for attachment in view.by_index(VOLUME_ATTACHMENTS, "volume", volume["metadata"]["name"]):
+        for attachment in view.by_index(VOLUME_ATTACHMENTS, "volume", name_of(volume)):
             yield "", attachment["spec"]["nodeName"], STATUS
 
 
 def _volumes_of_pod(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-    if not view.count(PERSISTENT_VOLUME_CLAIMS, "namespace", (new or old or {})["metadata"]["namespace"]):
+    if not view.count(PERSISTENT_VOLUME_CLAIMS, "namespace", namespace_of(new or old or {})):
         return ()
     uses = {(*key.split("/", 1), pod["spec"]["nodeName"]) for pod in (old, new) if pod for key in claim_keys(pod)}
     claims = ((view.get(PERSISTENT_VOLUME_CLAIMS, name, namespace), node) for namespace, name, node in uses)
@@ -294,12 +294,12 @@ def _volumes_of_node(view: View, old: Object | None, new: Object | None) -> Iter
     """A node matters by its taints, by whether it is ready, and by what it says it has mounted."""
     node = new or old
     assert node is not None
-    has_attachments = view.count(VOLUME_ATTACHMENTS, "node", node["metadata"]["name"])
+    has_attachments = view.count(VOLUME_ATTACHMENTS, "node", name_of(node))
     if volumes_attached.listed(old) != volumes_attached.listed(new) or (old is None and has_attachments):
-        yield "", node["metadata"]["name"], STATUS
+        yield "", name_of(node), STATUS
     if not has_attachments or (old and new and _of_interest(old) == _of_interest(new)):
         return
-    for attachment in view.by_index(VOLUME_ATTACHMENTS, "node", node["metadata"]["name"]):
+    for attachment in view.by_index(VOLUME_ATTACHMENTS, "node", name_of(node)):
         yield _key(view, _attached_volume(attachment), attachment["spec"]["nodeName"])
 
 
@@ -312,10 +312,10 @@ def _volumes_of_driver(view: View, old: Object | None, new: Object | None) -> It
     """A driver that has come to attach nothing leaves attachments behind; one that has come to attach needs them for running pods."""
     if new is not None and _attaches(new) and (old is None or not _attaches(old)):
         for volume in view.all(PERSISTENT_VOLUMES):
-            if (volume["spec"].get("csi") or {}).get("driver") == new["metadata"]["name"]:
-                yield "", volume["metadata"]["name"]
+            if (volume["spec"].get("csi") or {}).get("driver") == name_of(new):
+                yield "", name_of(volume)
     if new is not None and not _attaches(new) and _attaches(old):
-        for attachment in view.by_index(VOLUME_ATTACHMENTS, "driver", new["metadata"]["name"]):
+        for attachment in view.by_index(VOLUME_ATTACHMENTS, "driver", name_of(new)):
             yield _key(view, _attached_volume(attachment), attachment["spec"]["nodeName"])
 
 
@@ -323,5 +323,5 @@ def _volumes_of_registered(view: View, old: Object | None, new: Object | None) -
     """Pods may wait for volumes of a driver that was just registered on their node."""
     if new is None or (old is not None and old["spec"] == new["spec"]):
         return
-    for pod in view.by_index(PODS, "node", new["metadata"]["name"]):
+    for pod in view.by_index(PODS, "node", name_of(new)):
         yield from _volumes_of_pod(view, None, pod)

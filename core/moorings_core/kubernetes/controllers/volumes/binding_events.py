@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from moorings_core.kubernetes.controllers.framework import PendingEvent
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 SELECTOR = "claim Selector is not supported"
 """As external-provisioner says: a driver makes no volume with labels"""
@@ -59,19 +59,19 @@ def waits_for_resizer(claim: Object) -> PendingEvent:
 
 def named_but_unfit(claim: Object, volume: Object, reason: str) -> PendingEvent:
     """Say why a claim can't have the volume that it names."""
-    return PendingEvent(claim, "Warning", "VolumeMismatch", f'Cannot bind to requested volume "{volume["metadata"]["name"]}": {reason}')
+    return PendingEvent(claim, "Warning", "VolumeMismatch", f'Cannot bind to requested volume "{name_of(volume)}": {reason}')
 
 
 def of_another(claim: Object, volume: Object) -> PendingEvent:
     """Say that the volume that a claim names is another claim's."""
-    return PendingEvent(claim, "Warning", "FailedBinding", f'volume "{volume["metadata"]["name"]}" already bound to a different claim.')
+    return PendingEvent(claim, "Warning", "FailedBinding", f'volume "{name_of(volume)}" already bound to a different claim.')
 
 
 def reserved_but_unfit(claim: Object, volume: Object) -> tuple[PendingEvent, PendingEvent]:
     """Say to both that a volume refers to a claim of another volumeMode."""
     mode = "due to incompatible volumeMode."
-    about_volume = f'Cannot bind PersistentVolume to requested PersistentVolumeClaim "{claim["metadata"]["name"]}" {mode}'
-    about_claim = f'Cannot bind PersistentVolume "{volume["metadata"]["name"]}" to requested PersistentVolumeClaim {mode}'
+    about_volume = f'Cannot bind PersistentVolume to requested PersistentVolumeClaim "{name_of(claim)}" {mode}'
+    about_claim = f'Cannot bind PersistentVolume "{name_of(volume)}" to requested PersistentVolumeClaim {mode}'
     return PendingEvent(volume, "Warning", "VolumeMismatch", about_volume), PendingEvent(claim, "Warning", "VolumeMismatch", about_claim)
 
 
@@ -94,5 +94,5 @@ def not_reclaimed(volume: Object, policy: str) -> PendingEvent:
     """Say that nothing deletes a released volume, or cleans it for the next claim."""
     if policy == "Recycle":
         return PendingEvent(volume, "Warning", "VolumeFailedRecycle", "No recycler plugin found for the volume!")
-    text = f'error getting deleter volume plugin for volume "{volume["metadata"]["name"]}": no deletable volume plugin matched'
+    text = f'error getting deleter volume plugin for volume "{name_of(volume)}": no deletable volume plugin matched'
     return PendingEvent(volume, "Warning", "VolumeFailedDelete", text)

@@ -11,7 +11,7 @@ from moorings_core.kubernetes.controllers.controller_ref import controller_of, i
 from moorings_core.kubernetes.controllers.framework import Intent, PendingEvent, Result, View, Watch, WorkKey
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
-from moorings_core.ports.objects import Object, is_deleting, key_of
+from moorings_core.ports.objects import Object, is_deleting, key_of, name_of, namespace_of, uid_of
 
 
 class EphemeralVolumeController:
@@ -30,19 +30,19 @@ class EphemeralVolumeController:
             return Result()
         intents, notes = [], []
         for volume in _ephemeral(pod):
-            name = f"{pod['metadata']['name']}-{volume['name']}"
+            name = f"{name_of(pod)}-{volume['name']}"
             known = view.get(PERSISTENT_VOLUME_CLAIMS, name, key[0])
             if known is None:
                 intents.append(_claim(pod, name, volume["ephemeral"]["volumeClaimTemplate"]))
             elif not is_controlled_by(known, pod):
-                text = f"PVC {key[0]}/{name} was not created for pod {key[0]}/{pod['metadata']['name']} (pod is not owner)"
+                text = f"PVC {key[0]}/{name} was not created for pod {key[0]}/{name_of(pod)} (pod is not owner)"
                 notes.append(PendingEvent(pod, "Warning", "FailedBinding", f"ephemeral volume {volume['name']}: {text}"))
         return Result(intents, notes)
 
 
 def _claim(pod: Object, name: str, template: Object) -> Intent:
     given = template.get("metadata") or {}
-    metadata: Object = {"name": name, "namespace": pod["metadata"]["namespace"], "ownerReferences": [reference_to(pod)]}
+    metadata: Object = {"name": name, "namespace": namespace_of(pod), "ownerReferences": [reference_to(pod)]}
     metadata |= {k: given[k] for k in ("labels", "annotations") if given.get(k)}
     claim = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata, "spec": template["spec"]}
     failed = PendingEvent(pod, "Warning", "FailedBinding", f"ephemeral volume: create PVC {name}: {{error}}")
@@ -55,7 +55,7 @@ def _ephemeral(pod: Object) -> Sequence[Object]:
 
 def _with_ephemeral(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     """The volumes of a pod never change; one that has replaced another of its name has another uid."""
-    is_new = new is not None and (old is None or old["metadata"]["uid"] != new["metadata"]["uid"])
+    is_new = new is not None and (old is None or uid_of(old) != uid_of(new))
     return (key_of(new),) if new is not None and is_new and _ephemeral(new) else ()
 
 
@@ -63,4 +63,4 @@ def _owner_of_lost(view: View, old: Object | None, new: Object | None) -> Iterab
     if new is None and old is not None:
         owner = controller_of(old)
         if owner is not None and owner["kind"] == "Pod":
-            yield old["metadata"]["namespace"], owner["name"]
+            yield namespace_of(old), owner["name"]

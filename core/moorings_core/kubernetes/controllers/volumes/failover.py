@@ -26,7 +26,7 @@ from moorings_core.kubernetes.controllers.framework import PendingEvent, Result,
 from moorings_core.kubernetes.controllers.nodelifecycle import by_node
 from moorings_core.kubernetes.controllers.tainteviction import disrupt
 from moorings_core.ports.cluster import Timing
-from moorings_core.ports.objects import Object, is_deleting, key_of
+from moorings_core.ports.objects import Object, is_deleting, key_of, name_of, namespace_of, owner_references_of, status_of
 
 from .attachdetach import ALL_AT_ONCE, claim_keys
 from .silent_majority import MACHINES, is_among_silent_majority, machines
@@ -65,7 +65,7 @@ class FailoverController:
             return self._evict_unless_cut_off(pod, view, now) if self._leaves_at_once(pod) else Result()
         names = (attachment_name(source["driver"], source["volumeHandle"], node) for source in volumes)
         if attachments := [attachment for name in names if (attachment := view.get(VOLUME_ATTACHMENTS, name))]:
-            errors = filter(None, ((attachment.get("status") or {}).get("detachError") for attachment in attachments))
+            errors = filter(None, (status_of(attachment).get("detachError") for attachment in attachments))
             texts = [f"The volume stays on {node} until that node is fenced: {error.get('message')}" for error in errors]
             return Result(events=[PendingEvent(pod, "Warning", "FailedFence", text) for text in texts])
         if not pods.is_finished(pod):
@@ -84,7 +84,7 @@ class FailoverController:
 
     def _leaves_at_once(self, pod: Object) -> bool:
         """Whether something replaces the pod, and its author has not chosen how long it waits for its node."""
-        is_replaced = any(owner.get("controller") for owner in pod["metadata"].get("ownerReferences") or ())
+        is_replaced = any(owner.get("controller") for owner in owner_references_of(pod))
         seconds = Tolerations(pod["spec"].get("tolerations") or ()).seconds(UNREACHABLE)
         return is_replaced and pods.is_active(pod) and seconds == self._timing.eviction_toleration
 
@@ -102,7 +102,7 @@ def _fenced_volumes(pod: Object, view: View) -> list[Object]:
     for volume in pod["spec"].get("volumes") or ():
         if "persistentVolumeClaim" not in volume:
             continue
-        claim = view.get(PERSISTENT_VOLUME_CLAIMS, volume["persistentVolumeClaim"]["claimName"], pod["metadata"]["namespace"])
+        claim = view.get(PERSISTENT_VOLUME_CLAIMS, volume["persistentVolumeClaim"]["claimName"], namespace_of(pod))
         bound = view.get(PERSISTENT_VOLUMES, claim["spec"].get("volumeName") or "") if claim else None
         if bound is None:
             continue
@@ -119,7 +119,7 @@ def _pods_on(view: View, node: str) -> Iterable[WorkKey]:
 
 
 def _of_node(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-    return _pods_on(view, new["metadata"]["name"]) if new is not None and is_lost(new) and not is_lost(old) else ()
+    return _pods_on(view, name_of(new)) if new is not None and is_lost(new) and not is_lost(old) else ()
 
 
 def _of_pod(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:

@@ -29,7 +29,7 @@ from moorings_core.base.values.quantity import parse
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
 from moorings_core.kubernetes.controllers.framework import PendingEvent
 from moorings_core.ports.client import Patch, Write
-from moorings_core.ports.objects import Object, annotations_of
+from moorings_core.ports.objects import Object, annotations_of, name_of, resource_version_of, status_of, uid_of
 
 from . import binding_events
 
@@ -91,9 +91,9 @@ def volume_step(volume: Object, view: VolumesView) -> Step:
     if not reference or not reference.get("uid"):
         return Step(_volume_phase(volume, "Available"))
     claim = view.claim(reference.get("name", ""), reference.get("namespace", ""))
-    if claim is None or claim["metadata"]["uid"] != reference["uid"]:
+    if claim is None or uid_of(claim) != reference["uid"]:
         return _release(volume)
-    if claim["spec"].get("volumeName") == volume["metadata"]["name"]:
+    if claim["spec"].get("volumeName") == name_of(volume):
         return Step(_volume_phase(volume, "Bound"))
     if claim["spec"].get("volumeName") and (role := role_of(volume)):  # of a VolumeMove: never free for another claim
         return Step() if role in (INCOMING, OUTGOING) else _release(volume)
@@ -140,15 +140,15 @@ def _wait_for_volume(claim: Object, view: VolumesView) -> Step:
 
 
 def _bind(claim: Object, volume: Object) -> list[Write]:
-    if (volume["spec"].get("claimRef") or {}).get("uid") != claim["metadata"]["uid"]:
+    if (volume["spec"].get("claimRef") or {}).get("uid") != uid_of(claim):
         return [_reserve(claim, volume)]
     annotations = {BIND_COMPLETED: "yes", BOUND_BY_CONTROLLER: "yes"}
-    patch = {"metadata": {"annotations": annotations}, "spec": {"volumeName": volume["metadata"]["name"]}}
+    patch = {"metadata": {"annotations": annotations}, "spec": {"volumeName": name_of(volume)}}
     return [_patch_claim(claim, patch), *_volume_phase(volume, "Bound")]
 
 
 def _reserve(claim: Object, volume: Object) -> Write:
-    return Patch(PERSISTENT_VOLUMES, "", volume["metadata"]["name"], reservation(claim, volume))
+    return Patch(PERSISTENT_VOLUMES, "", name_of(volume), reservation(claim, volume))
 
 
 def _bind_named(claim: Object, view: VolumesView) -> Step:
@@ -157,7 +157,7 @@ def _bind_named(claim: Object, view: VolumesView) -> Step:
     if volume is None:
         return Step(_phase(claim, "Pending"))
     reference = volume["spec"].get("claimRef") or {}
-    if reference.get("uid") == claim["metadata"]["uid"]:
+    if reference.get("uid") == uid_of(claim):
         return Step([_patch_claim(claim, {"metadata": {"annotations": {BIND_COMPLETED: "yes"}}})])
     if is_reserved_for(volume, claim):
         return Step([_reserve(claim, volume)])
@@ -179,7 +179,7 @@ def _keep_bound(claim: Object, view: VolumesView) -> Step:
     reference = volume["spec"].get("claimRef")
     if not reference:
         return Step([_reserve(claim, volume)])
-    if reference.get("uid") != claim["metadata"]["uid"]:
+    if reference.get("uid") != uid_of(claim):
         return Step() if move_of(claim) else _lost(claim, binding_events.bound_twice(claim))  # a move has handed its volume over
     status = [*_bound_status(claim, volume), *_volume_phase(volume, "Bound")]
     return Step(status, () if status or not _grows(claim) else [binding_events.waits_for_resizer(claim)])
@@ -187,7 +187,7 @@ def _keep_bound(claim: Object, view: VolumesView) -> Step:
 
 def _grows(claim: Object) -> bool:
     """Whether a claim asks for more than it has, and no driver has begun to give it that."""
-    asked, status = ((claim["spec"].get("resources") or {}).get("requests") or {}).get("storage", "0"), claim.get("status") or {}
+    asked, status = ((claim["spec"].get("resources") or {}).get("requests") or {}).get("storage", "0"), status_of(claim)
     if (status.get("allocatedResources") or {}).get("storage") == asked:
         return False
     return parse(str(asked)) > parse(str((status.get("capacity") or {}).get("storage", "0")))
@@ -228,18 +228,18 @@ def _release(volume: Object) -> Step:
         return Step()
     note = binding_events.not_reclaimed(volume, policy)
     status = {"status": {"phase": "Failed", "message": note.message}}
-    return Step([Patch(PERSISTENT_VOLUMES, "", volume["metadata"]["name"], status, subresource="status")], [note])
+    return Step([Patch(PERSISTENT_VOLUMES, "", name_of(volume), status, subresource="status")], [note])
 
 
 def _unbind(volume: Object) -> Step:
     """Free a volume whose claim got another one; one that was made for the claim is deleted, as its policy says."""
     if PROVISIONED_BY in annotations_of(volume) and volume["spec"].get("persistentVolumeReclaimPolicy") == "Delete":
         return _release(volume)
-    metadata: Object = {"resourceVersion": volume["metadata"]["resourceVersion"]}
+    metadata: Object = {"resourceVersion": resource_version_of(volume)}
     reference: Object | None = {"uid": None}  # it was made for a claim of that name, and stays so
     if BOUND_BY_CONTROLLER in annotations_of(volume):
         metadata["annotations"], reference = {BOUND_BY_CONTROLLER: None}, None
-    return Step([Patch(PERSISTENT_VOLUMES, "", volume["metadata"]["name"], {"metadata": metadata, "spec": {"claimRef": reference}})])
+    return Step([Patch(PERSISTENT_VOLUMES, "", name_of(volume), {"metadata": metadata, "spec": {"claimRef": reference}})])
 
 
 def _phase(claim: Object, phase: str) -> list[Write]:
@@ -253,7 +253,7 @@ def _volume_phase(volume: Object, phase: str) -> list[Write]:
     if known.get("phase") == phase:
         return []
     status = {"phase": phase} | ({"message": None} if known.get("message") else {})
-    return [Patch(PERSISTENT_VOLUMES, "", volume["metadata"]["name"], {"status": status}, subresource="status")]
+    return [Patch(PERSISTENT_VOLUMES, "", name_of(volume), {"status": status}, subresource="status")]
 
 
 def _patch_claim(claim: Object, patch: Object, subresource: str = "") -> Patch:

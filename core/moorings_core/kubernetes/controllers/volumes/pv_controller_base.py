@@ -10,7 +10,7 @@ from moorings_core.base.component_helpers.storage_class import class_of, is_defa
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES
 from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.framework import Intent, Result, View, Watch, WorkKey
-from moorings_core.ports.objects import Object, condition_of
+from moorings_core.ports.objects import Object, condition_of, name_of, namespace_of
 
 from .pv_claim_binder import Step, VolumesView, claim_step, volume_step
 
@@ -54,7 +54,7 @@ def _look(view: View, claim: Object | None, now: datetime) -> VolumesView:
         lambda name, namespace: view.get(PERSISTENT_VOLUME_CLAIMS, name, namespace),
         lambda name: view.get(STORAGE_CLASSES, name),
         lambda: _default(view),
-        lambda claim: sorted(pod["metadata"]["name"] for pod in view.by_index(PODS, "unscheduled", _path(claim))),
+        lambda claim: sorted(name_of(pod) for pod in view.by_index(PODS, "unscheduled", _path(claim))),
         lambda claim: timestamps.since(claim["metadata"].get("creationTimestamp"), now) < NEW_SECONDS,
     )
 
@@ -72,7 +72,7 @@ def _default(view: View) -> str:
 
 
 def _path(claim: Object) -> str:
-    return f"{claim['metadata']['namespace']}/{claim['metadata']['name']}"
+    return f"{namespace_of(claim)}/{name_of(claim)}"
 
 
 def _class_of_unbound(claim: Object) -> Iterable[str]:
@@ -97,7 +97,7 @@ def _claims_of_unscheduled(pod: Object) -> Iterable[str]:
     """Return "namespace/name" of the claims of a pod that has no node."""
     if pod["spec"].get("nodeName") or not pod["spec"].get("volumes"):
         return ()
-    return [f"{pod['metadata']['namespace']}/{name}" for name in claims(pod)]
+    return [f"{namespace_of(pod)}/{name}" for name in claims(pod)]
 
 
 def _claim_keys(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
@@ -109,28 +109,28 @@ def _claim_keys(view: View, old: Object | None, new: Object | None) -> Iterable[
     if claim["spec"].get("volumeName"):
         yield "", claim["spec"]["volumeName"]
     for volume in view.by_index(PERSISTENT_VOLUMES, "claim", _path(claim)):
-        yield "", volume["metadata"]["name"]
+        yield "", name_of(volume)
 
 
 def _volume_keys(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     """A volume concerns itself, its claim and those that name it; a free one every claim of its class that has none."""
     volume = new or old
     assert volume is not None
-    yield "", volume["metadata"]["name"]
+    yield "", name_of(volume)
     reference = volume["spec"].get("claimRef")
     if reference and reference.get("namespace") and reference.get("name"):
         yield reference["namespace"], reference["name"]
     waiting = () if reference else view.by_index(PERSISTENT_VOLUME_CLAIMS, "unbound", class_of(volume))
-    for claim in (*waiting, *view.by_index(PERSISTENT_VOLUME_CLAIMS, "volume", volume["metadata"]["name"])):
-        yield claim["metadata"]["namespace"], claim["metadata"]["name"]
+    for claim in (*waiting, *view.by_index(PERSISTENT_VOLUME_CLAIMS, "volume", name_of(volume))):
+        yield namespace_of(claim), name_of(claim)
 
 
 def _claims_of_class(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     """A class concerns the claims that wait for it, and those that have none: it may be the default."""
-    name = (new or old or {})["metadata"]["name"]
+    name = name_of(new or old or {})
     for value in (name, ""):
         for claim in view.by_index(PERSISTENT_VOLUME_CLAIMS, "unbound", value):
-            yield claim["metadata"]["namespace"], claim["metadata"]["name"]
+            yield namespace_of(claim), name_of(claim)
 
 
 def _claims_of_refused(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
@@ -138,7 +138,7 @@ def _claims_of_refused(view: View, old: Object | None, new: Object | None) -> It
     if new is None or new["spec"].get("nodeName") or not _is_refused(new) or (old is not None and _is_refused(old)):
         return
     for name in claims(new):
-        yield new["metadata"]["namespace"], name
+        yield namespace_of(new), name
 
 
 def _is_refused(pod: Object) -> bool:

@@ -16,7 +16,7 @@ from moorings_core.kubernetes.controllers import conditions
 from moorings_core.kubernetes.controllers.framework import Intent, LiveRead, Result, View, Watch, WorkKey
 from moorings_core.ports.client import Patch
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, finalizers_of, labels_of, name_of, namespace_of
 
 from .pv_claim_binder import SELECTED_NODE
 
@@ -60,9 +60,9 @@ class SelectedNodeController:
 
 def _selected(claim: Object) -> str:
     """Return the node on which a claim's volume is to be made, or its making to be ended; "" where nothing of that is left to do."""
-    if claim["spec"].get("volumeName") and BEGUN not in (claim["metadata"].get("finalizers") or ()):
+    if claim["spec"].get("volumeName") and BEGUN not in finalizers_of(claim):
         return ""
-    return str((claim["metadata"].get("annotations") or {}).get(SELECTED_NODE) or "")
+    return str(annotations_of(claim).get(SELECTED_NODE) or "")
 
 
 def _has_substitute(claim: Object, name: str, view: View) -> bool:
@@ -78,10 +78,10 @@ def _has_substitute(claim: Object, name: str, view: View) -> bool:
 
 def _is_peer(node: Object, csi_node: Object, driver: str, view: View) -> bool:
     """Whether a live node has the driver and is in the same place, so that it finds what was begun under the volume's name."""
-    other, keys = view.get(NODES, csi_node["metadata"]["name"]), _topology_keys(driver, csi_node)
+    other, keys = view.get(NODES, name_of(csi_node)), _topology_keys(driver, csi_node)
     if other is None or keys is None or not conditions.is_true(other, "Ready"):
         return False
-    here, there = (each["metadata"].get("labels") or {} for each in (node, other))
+    here, there = (labels_of(each) for each in (node, other))
     return all(here.get(key) == there.get(key) for key in keys)
 
 
@@ -93,15 +93,15 @@ def _topology_keys(driver: str, csi_node: Object | None) -> Sequence[str] | None
 
 def _itself(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     if new is not None and _selected(new):
-        yield new["metadata"]["namespace"], new["metadata"]["name"]
+        yield namespace_of(new), name_of(new)
 
 
 def _claims_of(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     """A node matters when it goes, when it is ready or not, and by its drivers."""
     if old is not None and new is not None and _of_interest(old) == _of_interest(new):
         return
-    for claim in view.by_index(PERSISTENT_VOLUME_CLAIMS, "selected", (new or old or {})["metadata"]["name"]):
-        yield claim["metadata"]["namespace"], claim["metadata"]["name"]
+    for claim in view.by_index(PERSISTENT_VOLUME_CLAIMS, "selected", name_of(new or old or {})):
+        yield namespace_of(claim), name_of(claim)
 
 
 def _of_interest(obj: Object) -> tuple[object, ...]:

@@ -13,7 +13,7 @@ from moorings_core.client.resources import LEASES, NODES
 from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.framework import View
 from moorings_core.kubernetes.controllers.nodelifecycle import LEASE_NAMESPACE
-from moorings_core.ports.objects import Object, condition_of
+from moorings_core.ports.objects import Object, condition_of, name_of
 from moorings_core.ports.simulation import is_simulated
 
 MACHINES = "machines"
@@ -51,5 +51,5 @@ def _ready(node: Object) -> Object:
 
 
 def _lease_age(node: Object, view: View, now: datetime) -> float:
-    lease = view.get(LEASES, node["metadata"]["name"], LEASE_NAMESPACE) or {}
+    lease = view.get(LEASES, name_of(node), LEASE_NAMESPACE) or {}
     return timestamps.since(lease.get("spec", {}).get("renewTime"), now)

@@ -16,7 +16,7 @@ from moorings_core.kubernetes.controllers import writes
 from moorings_core.kubernetes.controllers.framework import Answer, LiveRead, Result, View, Watch, WorkKey
 from moorings_core.ports.client import ObjectList
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object, key_of, labels_of
+from moorings_core.ports.objects import Object, key_of, labels_of, name_of
 
 
 class StaleCapacityController:
@@ -38,7 +38,7 @@ class StaleCapacityController:
         )
 
     def _backed_by(self, node: Object | None) -> Iterable[WorkKey]:
-        return tuple(self._backed.get((node or {})["metadata"]["name"], ()))
+        return tuple(self._backed.get(name_of(node or {}), ()))
 
     def _note(self, key: WorkKey, witness: str) -> None:
         """Note which node backs a capacity, "" for none."""
@@ -93,15 +93,15 @@ def _witness(capacity: Object, csi_nodes: Iterable[Object], view: View) -> str:
     driver, place = _driver(capacity), from_label_selector(capacity.get("nodeTopology"))
     for csi_node in csi_nodes:
         if _lists(csi_node, driver):
-            node = view.get(NODES, csi_node["metadata"]["name"])
+            node = view.get(NODES, name_of(csi_node))
             if node is None or place.matches(labels_of(node)):
-                return str(csi_node["metadata"]["name"])
+                return name_of(csi_node)
     return ""
 
 
 def _driver(capacity: Object) -> str:
     """Return the driver of a capacity that an agent has written, "" for those of others."""
-    labels = capacity["metadata"].get("labels") or {}
+    labels = labels_of(capacity)
     return str(labels.get(CAPACITY_DRIVER) or "") if CAPACITY_MANAGER.items() <= labels.items() else ""
 
 

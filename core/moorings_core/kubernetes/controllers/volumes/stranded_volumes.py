@@ -8,7 +8,7 @@ from datetime import datetime
 from moorings_core.base.component_helpers.volume_nodes import is_released, is_stranded, stranded_advice
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUMES
 from moorings_core.kubernetes.controllers.framework import PendingEvent, Result, View, Watch, WorkKey
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from .pv_controller_base import REMIND_AFTER
 
@@ -35,9 +35,9 @@ class StrandedVolumeController:
 
 def _of_volume(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     if new is not None and is_released(new):
-        yield "", new["metadata"]["name"]
+        yield "", name_of(new)
 
 
 def _of_node(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     if new is None:
-        yield from (("", volume["metadata"]["name"]) for volume in view.by_index(PERSISTENT_VOLUMES, RELEASED, RELEASED))
+        yield from (("", name_of(volume)) for volume in view.by_index(PERSISTENT_VOLUMES, RELEASED, RELEASED))

@@ -9,7 +9,7 @@ from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_
 from moorings_core.kubernetes.controllers import writes
 from moorings_core.kubernetes.controllers.controller_ref import own_key
 from moorings_core.kubernetes.controllers.framework import Result, View, Watch, WorkKey
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, finalizers_of, is_deleting, status_of
 
 PROTECTION = "kubernetes.io/vac-protection"
 
@@ -32,8 +32,8 @@ class AttributesClassProtection:
         found = view.get(VOLUME_ATTRIBUTES_CLASSES, key[1])
         if found is None:
             return Result()
-        held = PROTECTION in (found["metadata"].get("finalizers") or ())
-        if not found["metadata"].get("deletionTimestamp"):
+        held = PROTECTION in finalizers_of(found)
+        if not is_deleting(found):
             return Result([] if held else [writes.with_finalizer(VOLUME_ATTRIBUTES_CLASSES, found, PROTECTION)])
         used = any(view.by_index(kind, "attributes", key[1]) for kind in (PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES))
         return Result([writes.without_finalizer(VOLUME_ATTRIBUTES_CLASSES, found, PROTECTION)] if held and not used else [])
@@ -41,7 +41,7 @@ class AttributesClassProtection:
 
 def names(obj: Object) -> Sequence[str]:
     """Return the classes that a claim or a volume names: wanted, present, and on the way from one to the other."""
-    status = obj.get("status") or {}
+    status = status_of(obj)
     target = (status.get("modifyVolumeStatus") or {}).get("targetVolumeAttributesClassName")
     found = {obj["spec"].get("volumeAttributesClassName"), status.get("currentVolumeAttributesClassName"), target}
     return sorted(filter(None, found))

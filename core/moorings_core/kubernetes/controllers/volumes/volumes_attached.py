@@ -13,20 +13,20 @@ from moorings_core.client.resources import NODES, PERSISTENT_VOLUMES, VOLUME_ATT
 from moorings_core.kubernetes.controllers.framework import Intent, View
 from moorings_core.ports.client import Patch
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, is_deleting, name_of, status_of
 
 CSI_PREFIX = "kubernetes.io/csi/"
 
 
 def listed(node: Object | None) -> Sequence[Object]:
     """Return the entries that a Node has."""
-    return ((node or {}).get("status") or {}).get("volumesAttached") or ()
+    return status_of(node or {}).get("volumesAttached") or ()
 
 
 def plan(node: Object, view: View) -> tuple[list[Intent], list[Object]]:
     """Return the write that corrects a Node's list, if any, and the PersistentVolumes that it adds."""
-    name = node["metadata"]["name"]
-    attachments = {each["metadata"]["name"]: each for each in view.by_index(VOLUME_ATTACHMENTS, "node", name) if _is_usable(each)}
+    name = name_of(node)
+    attachments = {name_of(each): each for each in view.by_index(VOLUME_ATTACHMENTS, "node", name) if _is_usable(each)}
     kept = {each["name"]: each for each in listed(node) if _belongs(each["name"], name, attachments)}
     new = {key: each for key, each in _volumes(attachments.values(), view).items() if key not in kept and _belongs(key, name, attachments)}
     if not new and len(kept) == len(listed(node)):
@@ -37,7 +37,7 @@ def plan(node: Object, view: View) -> tuple[list[Intent], list[Object]]:
 
 
 def _is_usable(attachment: Object) -> bool:
-    return bool(attachment.get("status", {}).get("attached")) and not attachment["metadata"].get("deletionTimestamp")
+    return bool(attachment.get("status", {}).get("attached")) and not is_deleting(attachment)
 
 
 def _belongs(entry: str, node: str, attachments: Collection[str]) -> bool:

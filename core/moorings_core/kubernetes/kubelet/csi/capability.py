@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from moorings_core.base.protos import csi_pb2 as csi
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 
 from .driver_registration import Driver
 
@@ -34,7 +34,7 @@ def capability_of(volume: Object, driver: Driver, group: str = "") -> csi.Volume
 
 def mount_options_of(volume: Object) -> Sequence[str]:
     """Return the options of a PersistentVolume's annotation, or of its field. Source: upstream's volume/util, MountOptionFromSpec."""
-    annotated = (volume["metadata"].get("annotations") or {}).get(MOUNT_OPTIONS)
+    annotated = annotations_of(volume).get(MOUNT_OPTIONS)
     return volume["spec"].get("mountOptions") or () if annotated is None else str(annotated).split(",")
 
 

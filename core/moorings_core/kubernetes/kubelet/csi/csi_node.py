@@ -12,7 +12,7 @@ from moorings_core.base.component_helpers.snapshot_classes import SnapshotSuppor
 from moorings_core.client.resources import CSI_NODES, NODES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, NotFound
-from moorings_core.ports.objects import Object, annotation_of
+from moorings_core.ports.objects import Object, annotation_of, uid_of
 
 
 class CsiNodeWriter:
@@ -67,7 +67,7 @@ class CsiNodeWriter:
 
     async def _create(self) -> Object:
         node = await self._client.get(NODES, self._node)
-        owner = {"apiVersion": "v1", "kind": "Node", "name": self._node, "uid": node["metadata"]["uid"]}
+        owner = {"apiVersion": "v1", "kind": "Node", "name": self._node, "uid": uid_of(node)}
         metadata = {"name": self._node, "ownerReferences": [owner]}
         fresh = {"apiVersion": "storage.k8s.io/v1", "kind": "CSINode", "metadata": metadata, "spec": {"drivers": []}}
         try:

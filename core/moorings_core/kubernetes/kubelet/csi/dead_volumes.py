@@ -14,7 +14,7 @@ from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import PODS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict, NotFound
-from moorings_core.ports.objects import Object, is_deleting, key_of, uid_of
+from moorings_core.ports.objects import Object, is_deleting, key_of, owner_references_of, uid_of
 from moorings_core.ports.storage import DEAD_VOLUME
 
 from .client import CsiError
@@ -71,5 +71,5 @@ class DeadVolumes:
 
 def _has_successor(pod: Object) -> bool:
     """Moves and backups look after their own pods."""
-    has_controller = any(owner.get("controller") for owner in pod["metadata"].get("ownerReferences") or ())
+    has_controller = any(owner.get("controller") for owner in owner_references_of(pod))
     return has_controller and not is_mover(pod) and pod["status"].get("phase") not in ("Succeeded", "Failed")

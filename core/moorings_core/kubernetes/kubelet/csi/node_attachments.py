@@ -14,7 +14,7 @@ from moorings_core.base.polling import Attempts
 from moorings_core.client.resources import NODES, VOLUME_ATTACHMENTS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, is_deleting, status_of
 
 from .errors import AttachLimitExceeded, VolumeNotReady
 from .pending_unstage import Left
@@ -44,7 +44,7 @@ class NodeAttachments:
             known = {unique_name(p.driver, p.handle) for p in published if p.attached}
             if not whole:
                 node = await self._client.get(NODES, self._node)
-                known |= set((node.get("status") or {}).get("volumesInUse") or ())
+                known |= set(status_of(node).get("volumesInUse") or ())
             names = sorted(known)
             if names != self._told:
                 patch = {"status": {"volumesInUse": names or None}}
@@ -72,6 +72,6 @@ class NodeAttachments:
             attachment = await self._client.get(VOLUME_ATTACHMENTS, name)
         except NotFound:
             return {}
-        if attachment["metadata"].get("deletionTimestamp"):
+        if is_deleting(attachment):
             return {"attachError": {"message": "its VolumeAttachment is being deleted"}}
-        return attachment.get("status") or {}
+        return status_of(attachment)

@@ -31,7 +31,7 @@ from moorings_core.kernel import mounts, remote_mounts
 from moorings_core.kubernetes.kubelet.token_manager import SECONDS, TokenManager
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Key, Object, annotation_of
+from moorings_core.ports.objects import Key, Object, annotation_of, name_of, namespace_of, uid_of
 from moorings_core.ports.storage import DEAD_VOLUME
 
 from . import pending_unstage, secrets
@@ -72,15 +72,15 @@ class CsiMounter:
 
     async def claimed(self, pod: Object, claim_name: str) -> Object:
         """Return the PersistentVolume of a claim that a pod may mount, of whatever kind. Raises VolumeNotReady, ApiError."""
-        namespace = pod["metadata"]["namespace"]
+        namespace = namespace_of(pod)
         claim = await self._client.get(PERSISTENT_VOLUME_CLAIMS, claim_name, namespace)
         if claim.get("status", {}).get("phase") != "Bound":
             raise VolumeNotReady(f"persistentvolumeclaim {claim_name!r} is not bound")
         if annotation_of(claim, HOLD):
             raise VolumeHeld(f"persistentvolumeclaim {claim_name!r} is being moved to another volume, or restored from a backup")
         volume = await self._client.get(PERSISTENT_VOLUMES, claim["spec"]["volumeName"])
-        if volume["spec"].get("claimRef", {}).get("uid") != claim["metadata"]["uid"]:
-            raise VolumeNotReady(f"persistentvolume {volume['metadata']['name']!r} belongs to another claim")
+        if volume["spec"].get("claimRef", {}).get("uid") != uid_of(claim):
+            raise VolumeNotReady(f"persistentvolume {name_of(volume)!r} belongs to another claim")
         return volume
 
     async def setup(self, pod: Object, volume: Object, *, read_only: bool, again: bool = False) -> PublishedVolume:
@@ -90,7 +90,7 @@ class CsiMounter:
         """
         spec, source = volume["spec"], volume["spec"]["csi"]
         block = spec.get("volumeMode") == "Block"
-        published = self._paths(source["driver"], source["volumeHandle"], volume["metadata"]["name"], pod, block)
+        published = self._paths(source["driver"], source["volumeHandle"], name_of(volume), pod, block)
         if list(spec["accessModes"]) == ["ReadWriteOncePod"]:
             self._refuse_second(published)
         declared = self._csi_drivers.spec(published.driver)
@@ -153,7 +153,7 @@ class CsiMounter:
 
     async def setup_inline(self, pod: Object, name: str, source: Object) -> PublishedVolume:
         """Make the volume that a pod's spec describes and return where it is. Raises CsiError, TimeoutError, OSError."""
-        handle = "csi-" + hashlib.sha256(f"{pod['metadata']['uid']}{name}".encode()).hexdigest()
+        handle = "csi-" + hashlib.sha256(f"{uid_of(pod)}{name}".encode()).hexdigest()
         published = replace(self._paths(source["driver"], handle, name, pod, False), inline=True)
         declared = self._csi_drivers.spec(published.driver)
         if declared and "Ephemeral" not in (declared.get("volumeLifecycleModes") or ["Persistent"]):
@@ -165,7 +165,7 @@ class CsiMounter:
                 ["ReadWriteOnce"], block=False, fs_type=source.get("fsType") or "", group=mount_group(pod, driver)
             )
             secret = source.get("nodePublishSecretRef")
-            reference = {"namespace": pod["metadata"]["namespace"], "name": secret["name"]} if secret else None
+            reference = {"namespace": namespace_of(pod), "name": secret["name"]} if secret else None
             confided, context = await secrets.read(self._client, secrets.key(reference)), dict(source.get("volumeAttributes") or {})
             tokens = await self._account_tokens(pod, declared)
             (confided if declared.get("serviceAccountTokenInSecrets") else context).update(tokens)
@@ -344,7 +344,7 @@ class CsiMounter:
             raise VolumeNotReady(f"volume uses the ReadWriteOncePod access mode and is already in use by another pod: {published.pv}")
 
     def _paths(self, driver: str, handle: str, pv: str, pod: Object, block: bool) -> PublishedVolume:
-        uid, place = pod["metadata"]["uid"], self._root / "plugins/kubernetes.io/csi"
+        uid, place = uid_of(pod), self._root / "plugins/kubernetes.io/csi"
         staging = place / driver / hashlib.sha256(handle.encode()).hexdigest() / "globalmount"
         if block:
             target = place / "volumeDevices/publish" / pv / uid

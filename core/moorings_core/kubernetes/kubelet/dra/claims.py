@@ -18,7 +18,7 @@ from moorings_core.base.protos import dra_pb2 as dra
 from moorings_core.client.resources import RESOURCE_CLAIMS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, uid_of
 
 from . import checkpoint
 from .checkpoint import ClaimState, Device
@@ -61,7 +61,7 @@ class Claims:
             raise DraError(f"the ResourceClaim for {waiting[0]} is not created yet")
         wanted = [await self._fetch(pod, name, owned=owned) for name, owned in pod_claims.used_claims(pod).items()]
         async with self._locked(wanted):
-            claims = [self._joined(claim, pod["metadata"]["uid"]) for claim in wanted]
+            claims = [self._joined(claim, uid_of(pod)) for claim in wanted]
             unprepared = [claim for claim in claims if claim.uid not in self._prepared]
             for driver in _by_driver(unprepared):
                 self._drivers.get(driver)  # a pod that holds a claim can't be deleted without its driver
@@ -93,7 +93,7 @@ class Claims:
         if not pod_claims.is_reserved_for(pod, claim):
             raise DraError(f"pod {metadata['name']} is not allowed to use ResourceClaim {name}: it is not reserved for the pod")
         drivers = sorted({result["driver"] for result in pod_claims.allocated_devices(claim)})
-        return ClaimState(claim["metadata"]["uid"], metadata["namespace"], name, tuple(drivers))
+        return ClaimState(uid_of(claim), metadata["namespace"], name, tuple(drivers))
 
     def _joined(self, claim: ClaimState, pod: str) -> ClaimState:
         known = self._states.get(_key(claim), claim)

@@ -19,6 +19,7 @@ from moorings_core.client.resources import RESOURCE_SLICES
 from moorings_core.kubernetes.kubelet.csi.client import is_listening
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
+from moorings_core.ports.objects import name_of, uid_of
 
 from .health import HealthCache
 from .plugin import DraError, DraPlugin
@@ -91,8 +92,8 @@ class Drivers:
         for each in (await self._client.list(RESOURCE_SLICES, fields=f"spec.nodeName={self._node},spec.driver={name}")).items:
             if not await self._is_there(name):
                 with suppress(NotFound):
-                    await self._client.delete(RESOURCE_SLICES, each["metadata"]["name"], uid=each["metadata"]["uid"])
-                log.info("ResourceSlice of a gone driver deleted", driver=name, slice=each["metadata"]["name"])
+                    await self._client.delete(RESOURCE_SLICES, name_of(each), uid=uid_of(each))
+                log.info("ResourceSlice of a gone driver deleted", driver=name, slice=name_of(each))
 
     async def _watch_health(self, name: str) -> float | None:
         if name not in self._instances or not self.get(name).health_service:

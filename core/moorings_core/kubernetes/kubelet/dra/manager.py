@@ -16,7 +16,7 @@ from moorings_core.kubernetes.kubelet.containers import container_named, contain
 from moorings_core.kubernetes.kubelet.pod_phase import FINAL
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, uid_of
 
 from .checkpoint import ClaimState, Device
 from .claims import Claims
@@ -59,7 +59,7 @@ class DraManager:
 
         In a sandbox that has its claims, containers restart from the checkpoint, also while the driver is away.
         """
-        uid = pod["metadata"]["uid"]
+        uid = uid_of(pod)
         try:
             await self.claims.load()
             if new_sandbox or not _is_prepared(pod, self.claims.held_by(uid)):
@@ -84,7 +84,7 @@ class DraManager:
 
     def with_devices(self, pod: Object, status: Object, before: Object) -> Object:
         """Return a status with the health of devices, and without a final phase while claims are held: that would deallocate them."""
-        held = self.claims.held_by(pod["metadata"]["uid"])
+        held = self.claims.held_by(uid_of(pod))
         if status["phase"] in FINAL and (held or not self.claims.is_loaded):
             status = {**status, "phase": before.get("phase") or "Pending"}
         for kind in status.keys() & {"initContainerStatuses", "containerStatuses"}:
@@ -105,9 +105,9 @@ class DraManager:
                     self._changed(uid)
 
     def _failed(self, pod: Object, error: Exception) -> float:
-        uid, text = pod["metadata"]["uid"], f"Failed to prepare dynamic resources: {error}"
+        uid, text = uid_of(pod), f"Failed to prepare dynamic resources: {error}"
         self._events.event(pod, "Warning", "FailedPrepareDynamicResources", text, every=REPEAT_SECONDS)
-        log.warning("preparing claims failed, retrying", pod=pod["metadata"]["name"], error=str(error))
+        log.warning("preparing claims failed, retrying", pod=name_of(pod), error=str(error))
         self._delays[uid] = Backoff(FIRST_RETRY_SECONDS, MAX_RETRY_SECONDS).after(self._delays.get(uid, 0))
         return self._delays[uid]
 

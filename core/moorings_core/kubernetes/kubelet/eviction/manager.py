@@ -14,7 +14,7 @@ from moorings_core.kubernetes.kubelet.node_events import reference
 from moorings_core.kubernetes.kubelet.pod_state import PodSettings
 from moorings_core.kubernetes.kubelet.pod_workers import EVICTION_SECONDS, PodWorkers
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, namespace_of, uid_of
 from moorings_core.ports.runtime import RuntimeFailure
 
 from . import ranking, thresholds
@@ -89,9 +89,9 @@ class EvictionManager:
         if await self._observe() != threshold:  # measuring takes time, in which the space of deleted images may have come back
             return False
         for pod in sorted(ranking.ranked(active, threshold.resource, usage), key=self._pods.tier_of, reverse=True):
-            uid, grace = pod["metadata"]["uid"], self._grace(pod, threshold)
+            uid, grace = uid_of(pod), self._grace(pod, threshold)
             if self._pods.evict(uid, ranking.message(pod, threshold, self._observations[threshold.signal], usage.get(uid)), grace):
-                log.warning("pod evicted", pod=pod["metadata"]["name"], namespace=pod["metadata"]["namespace"], signal=threshold.signal)
+                log.warning("pod evicted", pod=name_of(pod), namespace=namespace_of(pod), signal=threshold.signal)
                 self._evicted[threshold.signal] += 1
                 await self._pods.removed(uid, grace + CLEANUP_SECONDS)
                 return True

@@ -13,7 +13,7 @@ from moorings_core.base.component_helpers.resource_lists import ZERO, total_pod_
 from moorings_core.base.component_helpers.tolerations import Tolerations
 from moorings_core.base.values.quantity import render
 from moorings_core.kubernetes.kubelet.local_storage_eviction import SYSTEM_CRITICAL
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, uid_of
 
 from .thresholds import MEMORY, STORAGE, Observation, Threshold, amount
 
@@ -27,7 +27,7 @@ def ranked(pods: Iterable[Object], resource: str, usage: Mapping[str, int]) -> l
     """
 
     def rank(pod: Object) -> tuple[bool, bool, int, float]:
-        used = usage.get(pod["metadata"]["uid"])
+        used = usage.get(uid_of(pod))
         if resource not in (MEMORY, STORAGE):  # nothing is requested of these
             return False, False, _priority(pod), -float("inf") if used is None else -used
         beyond = (used or 0) - _request(pod, resource)
@@ -41,7 +41,7 @@ def message(pod: Object, threshold: Threshold, found: Observation, used: int | N
     resource, least = threshold.resource, amount(threshold.value, found.capacity)
     text = f"The node was low on resource: {resource}. Threshold quantity: {_shown(least)}, available: {_shown(found.available)}. "
     if used is not None and resource in (MEMORY, STORAGE) and used > (request := _request(pod, resource)):
-        name = pod["metadata"]["name"]
+        name = name_of(pod)
         text += f"Pod {name} was using {_shown(used)}, request is {_shown(request)}, has larger consumption of {resource}. "
     return text
 

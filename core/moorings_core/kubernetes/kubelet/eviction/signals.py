@@ -20,7 +20,7 @@ from moorings_core.kubernetes.kubelet.cgroups import NodeCgroup, PodCgroups
 from moorings_core.kubernetes.kubelet.local_storage_eviction import measure
 from moorings_core.kubernetes.kubelet.pod_state import PodSettings
 from moorings_core.kubernetes.kubelet.volumes.volume_manager import PLUGINS
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, uid_of
 from moorings_core.ports.runtime import POD_UID, ContainerUsage, Runtime, RuntimeFailure
 
 from .thresholds import INODES, MEMORY, PIDS, Observation, Threshold
@@ -66,7 +66,7 @@ class Signals:
     async def usage(self, pods: Sequence[Object], threshold: Threshold) -> dict[str, int]:
         """Return what pods use of a threshold's resource, by uid; those without containers are left out. Raises RuntimeFailure, OSError."""
         if threshold.resource == PIDS:
-            counts = {pod["metadata"]["uid"]: _pid_file(self._cgroups.parent(pod), "current") for pod in pods}
+            counts = {uid_of(pod): _pid_file(self._cgroups.parent(pod), "current") for pod in pods}
             return {uid: int(count) for uid, count in counts.items() if count}
         used: Counter[str] = Counter()
         of_images, is_one = threshold.signal.startswith("imagefs"), self._is_one_filesystem()
@@ -74,8 +74,8 @@ class Signals:
             files = (container.inodes if threshold.resource == INODES else container.disk) if of_images or is_one else 0
             used[container.labels.get(POD_UID, "")] += container.memory if threshold.resource == MEMORY else files
         if threshold.resource != MEMORY and (is_one or not of_images):
-            for pod in (each for each in pods if each["metadata"]["uid"] in used):
-                used[pod["metadata"]["uid"]] += await asyncio.to_thread(self._local, pod, inodes=threshold.resource == INODES)
+            for pod in (each for each in pods if uid_of(each) in used):
+                used[uid_of(pod)] += await asyncio.to_thread(self._local, pod, inodes=threshold.resource == INODES)
         return dict(used)
 
     async def _counted_again(self) -> Sequence[ContainerUsage]:
@@ -93,7 +93,7 @@ class Signals:
 
     def _local(self, pod: Object, *, inodes: bool) -> int:
         """Return what a pod's logs and emptyDir volumes take of the node's file system."""
-        volumes = self._settings.root / "pods" / pod["metadata"]["uid"] / "volumes" / PLUGINS["emptyDir"]
+        volumes = self._settings.root / "pods" / uid_of(pod) / "volumes" / PLUGINS["emptyDir"]
         return sum(found.inodes if inodes else found.size for found in map(measure, (volumes, self._settings.log_directory(pod))))
 
 

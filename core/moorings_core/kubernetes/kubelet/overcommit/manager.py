@@ -15,7 +15,7 @@ from moorings_core.base.values.quantity import canonical, to_int, to_milli
 from moorings_core.kubernetes.kubelet.container_spec import pod_resources
 from moorings_core.kubernetes.kubelet.pod_state import PodSettings
 from moorings_core.kubernetes.kubelet.pod_workers import EVICTION_SECONDS, PodWorkers
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, name_of, namespace_of, status_of, uid_of
 from moorings_core.ports.runtime import Resources, RuntimeFailure
 
 from . import reclaimed_pods, reservations
@@ -52,8 +52,8 @@ class OvercommitManager:
         if not is_reclaimed(pod):
             self._pod_came.set()
             return None
-        uid = pod["metadata"]["uid"]
-        others = [each for each in self._reclaimed() if each["metadata"]["uid"] != uid]
+        uid = uid_of(pod)
+        others = [each for each in self._reclaimed() if uid_of(each) != uid]
         if (found := reclaimed_pods.refusal(pod, others, self._offered)) is None:
             self._admitted.add(uid)
         return found
@@ -83,10 +83,10 @@ class OvercommitManager:
         free = reservations.reclaimable(self._allocatable, self._reservations.values())
         self._offered = reservations.offered(self._offered or Amounts(), free, self._allocatable)
         pods = self._reclaimed()
-        self._admitted = {pod["metadata"]["uid"] for pod in pods}
+        self._admitted = {uid_of(pod) for pod in pods}
         self._evict(await asyncio.to_thread(reclaimed_pods.victims, pods, usage, free), free)
         self._cpu_share = await asyncio.to_thread(reclaimed_pods.cpu_share, pods, self._offered)
-        await asyncio.to_thread(self._throttle, [pod for pod in pods if pod["metadata"]["uid"] in usage])
+        await asyncio.to_thread(self._throttle, [pod for pod in pods if uid_of(pod) in usage])
 
     async def _demands(self, usage: Mapping[str, Amounts]) -> dict[str, Demand]:
         pods = await asyncio.to_thread(_demands, self._pods.active(), usage, time.time())
@@ -95,19 +95,19 @@ class OvercommitManager:
     def _reclaimed(self) -> list[Object]:
         """Return the reclaimed pods that were admitted, also before a restart of the agent."""
         pods = filter(is_reclaimed, self._pods.active())
-        return [pod for pod in pods if pod["metadata"]["uid"] in self._admitted or "startTime" in (pod.get("status") or {})]
+        return [pod for pod in pods if uid_of(pod) in self._admitted or "startTime" in status_of(pod)]
 
     def _evict(self, victims: Sequence[Object], free: Amounts) -> None:
         text = f"The node's other pods need the memory that was reclaimed from them: {int(free.memory) >> 20}Mi are left."
         for pod in victims:
-            if self._pods.evict(pod["metadata"]["uid"], text, EVICTION_SECONDS):
-                log.warning("reclaimed pod evicted", pod=pod["metadata"]["name"], namespace=pod["metadata"]["namespace"])
+            if self._pods.evict(uid_of(pod), text, EVICTION_SECONDS):
+                log.warning("reclaimed pod evicted", pod=name_of(pod), namespace=namespace_of(pod))
 
     def _throttle(self, running: Sequence[Object]) -> None:
         for pod in running:
-            if self._limited.get(pod["metadata"]["uid"]) != self._cpu_share:
+            if self._limited.get(uid_of(pod)) != self._cpu_share:
                 self._pods.cgroups.limit(pod)
-        self._limited = {pod["metadata"]["uid"]: self._cpu_share for pod in running}
+        self._limited = {uid_of(pod): self._cpu_share for pod in running}
 
 
 def _demands(pods: Sequence[Object], usage: Mapping[str, Amounts], now: float) -> dict[str, Demand]:
@@ -115,13 +115,13 @@ def _demands(pods: Sequence[Object], usage: Mapping[str, Amounts], now: float) -
     found = {}
     for pod in pods:
         if not is_reclaimed(pod):
-            uid = pod["metadata"]["uid"]
+            uid = uid_of(pod)
             age = _age(pod, now) if uid in usage else 0
             found[uid] = Demand(reclaimed_pods.request_of(pod, ("cpu", "memory")), usage.get(uid, Amounts()), age)
     return found
 
 
 def _age(pod: Object, now: float) -> float:
-    started = (pod.get("status") or {}).get("startTime")
-    keeps = (pod["metadata"].get("annotations") or {}).get(reclaimed.KEEP) == "true"
+    started = status_of(pod).get("startTime")
+    keeps = annotations_of(pod).get(reclaimed.KEEP) == "true"
     return 0 if keeps or not started else now - datetime.fromisoformat(started).timestamp()

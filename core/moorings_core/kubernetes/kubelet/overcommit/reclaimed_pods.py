@@ -10,7 +10,7 @@ from moorings_core.base.component_helpers.qos import qos_class
 from moorings_core.base.component_helpers.resource_lists import ZERO, total_pod_resources
 from moorings_core.kubernetes.kubelet.container_spec import CPU_PERIOD, SHARES_LEAST
 from moorings_core.kubernetes.kubelet.resource_admission import InsufficientResource
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, uid_of
 from moorings_core.ports.runtime import Resources
 
 from .reservations import Amounts, total
@@ -51,12 +51,12 @@ def cpu_share(pods: Sequence[Object], offered: Amounts) -> float:
 
 def victims(pods: Sequence[Object], usage: Mapping[str, Amounts], free: Amounts) -> list[Object]:
     """Return the reclaimed pods to evict so that the memory of the others fits: lowest priority first, then the largest."""
-    used = {pod["metadata"]["uid"]: usage.get(pod["metadata"]["uid"], Amounts()).memory for pod in pods}
+    used = {uid_of(pod): usage.get(uid_of(pod), Amounts()).memory for pod in pods}
     excess, chosen = sum(used.values()) - free.memory, []
-    for pod in sorted(pods, key=lambda each: (each["spec"].get("priority") or 0, -used[each["metadata"]["uid"]])):
-        if excess > 0 and used[pod["metadata"]["uid"]]:
+    for pod in sorted(pods, key=lambda each: (each["spec"].get("priority") or 0, -used[uid_of(each)])):
+        if excess > 0 and used[uid_of(pod)]:
             chosen.append(pod)
-            excess -= used[pod["metadata"]["uid"]]
+            excess -= used[uid_of(pod)]
     return chosen
 
 

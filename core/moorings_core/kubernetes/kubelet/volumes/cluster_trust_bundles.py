@@ -11,7 +11,7 @@ import re
 from moorings_core.base.scheme.selectors import from_label_selector
 from moorings_core.client.resources import CLUSTER_TRUST_BUNDLES
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of
 
 KIND = "ClusterTrustBundle"
 CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----", re.DOTALL)
@@ -30,6 +30,6 @@ async def fetch(client: Client, wanted: str) -> Object | None:
     else:
         chosen = from_label_selector(selector)  # None selects nothing, an empty selector everything
         listed = (await client.list(CLUSTER_TRUST_BUNDLES)).items
-        bundles = [b for b in listed if b["spec"].get("signerName") == signer and chosen.matches(b["metadata"].get("labels") or {})]
+        bundles = [b for b in listed if b["spec"].get("signerName") == signer and chosen.matches(labels_of(b))]
     anchors = sorted({found for bundle in bundles for found in CERTIFICATE.findall(bundle["spec"]["trustBundle"])})
     return {"anchors": "".join(f"{anchor}\n" for anchor in anchors)} if anchors else None

@@ -13,7 +13,7 @@ from pathlib import Path
 from moorings_core.base import programs
 from moorings_core.kernel import ext4, filesystems, mounts
 from moorings_core.kernel.oom_score import without_oom_protection
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 MKFS = {"ext4": ("mkfs.ext4", "-q", "-F", "-m0"), "ext3": ("mkfs.ext3", "-q", "-F", "-m0"), "xfs": ("mkfs.xfs", "-q", "-f")}
 DEFAULT = "ext4"
@@ -63,7 +63,7 @@ def grow(volume: Object) -> bool:
     source = Path(volume["spec"]["local"]["path"])
     if volume["spec"].get("volumeMode") == "Block" or not source.is_block_device():
         return True
-    place = (PLUGIN, volume["metadata"]["name"])
+    place = (PLUGIN, name_of(volume))
     mount = next((m for m in mounts.mount_table() if Path(m.path).parts[-2:] == place), None)
     if mount is None:
         return False

@@ -18,7 +18,7 @@ from moorings_core.client.resources import NODES, POD_CERTIFICATE_REQUESTS, SERV
 from moorings_core.kubernetes.kubelet.environment import MissingSource
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, namespace_of, status_of, uid_of
 
 PEM = re.compile(r"-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----", re.DOTALL)
 LIFETIME_SECONDS = 24 * 3600
@@ -53,7 +53,7 @@ class PodCertificates:
 
     async def get(self, pod: Object, place: str, source: Object) -> Credentials:
         """Return what a source of a pod's volume is to hold. place names the source in the pod. Raises MissingSource until there is one."""
-        record = self._records.setdefault((pod["metadata"]["uid"], place), _Record())
+        record = self._records.setdefault((uid_of(pod), place), _Record())
         if record.issued is None or record.issued.refresh <= time.time():
             await self._go_on(record, pod, source)
         if record.issued is not None:
@@ -68,7 +68,7 @@ class PodCertificates:
     async def _go_on(self, record: _Record, pod: Object, source: Object) -> None:
         """Ask, or look what became of what was asked."""
         if record.request:
-            await self._look(record, pod["metadata"]["namespace"])
+            await self._look(record, namespace_of(pod))
         elif record.again <= time.time():
             await self._ask(record, pod, source)
 
@@ -82,9 +82,9 @@ class PodCertificates:
             "podName": metadata["name"],
             "podUID": metadata["uid"],
             "serviceAccountName": account,
-            "serviceAccountUID": (await self._client.get(SERVICE_ACCOUNTS, account, namespace))["metadata"]["uid"],
+            "serviceAccountUID": uid_of(await self._client.get(SERVICE_ACCOUNTS, account, namespace)),
             "nodeName": spec["nodeName"],
-            "nodeUID": (await self._client.get(NODES, spec["nodeName"]))["metadata"]["uid"],
+            "nodeUID": uid_of(await self._client.get(NODES, spec["nodeName"])),
             "maxExpirationSeconds": source.get("maxExpirationSeconds") or LIFETIME_SECONDS,
             "stubPKCS10Request": base64.b64encode(proof).decode(),
         }
@@ -93,7 +93,7 @@ class PodCertificates:
         body: Object = {"apiVersion": "certificates.k8s.io/v1", "kind": "PodCertificateRequest", "spec": asked}
         body["metadata"] = {"namespace": namespace, "generateName": "req-", "ownerReferences": [owner]}
         made = await self._client.create(POD_CERTIFICATE_REQUESTS, body)
-        record.key, record.request = key, made["metadata"]["name"]
+        record.key, record.request = key, name_of(made)
 
     async def _look(self, record: _Record, namespace: str) -> None:
         try:
@@ -101,7 +101,7 @@ class PodCertificates:
         except NotFound:
             record.request = ""
             return
-        status = found.get("status") or {}
+        status = status_of(found)
         conditions = {c["type"]: c for c in status.get("conditions") or () if c.get("status") == "True"}
         if "Issued" in conditions:
             chain = "".join(f"{part}\n" for part in PEM.findall(status.get("certificateChain", "")))

@@ -12,7 +12,7 @@ from moorings_core.kubernetes.kubelet.containers import containers_of
 from moorings_core.kubernetes.kubelet.token_manager import SECONDS, TokenManager
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, namespace_of
 
 from . import cluster_trust_bundles, pod_certificates
 from .pod_certificates import Credentials, PodCertificates
@@ -32,7 +32,7 @@ class ReferencedObjects:
 
     async def fetch(self, pod: Object, age: float = 0) -> Snapshot:
         """Return everything a pod refers to, as it was at most `age` seconds ago: what pods share is then fetched once for all."""
-        namespace = pod["metadata"]["namespace"]
+        namespace = namespace_of(pod)
         names = _references(pod)
         oldest = time.monotonic() - age
         self._known = {key: known for key, known in self._known.items() if known[0] >= oldest} if age else self._known

@@ -19,7 +19,7 @@ from moorings_core.kubernetes.kubelet.csi.capability import mount_options_of
 from moorings_core.kubernetes.kubelet.csi.node_stage_publish import CsiMounter
 from moorings_core.kubernetes.kubelet.environment import expand
 from moorings_core.kubernetes.kubelet.unsupported_features import is_recursive
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, uid_of
 from moorings_core.ports.runtime import CniDirectories, MountSpec
 
 from . import atomic_writer, empty_dirs, fs_group, host_paths, local_volumes, mount_points, nfs, subpaths
@@ -69,7 +69,7 @@ class VolumeManager:
 
     async def setup(self, pod: Object, snapshot: Snapshot, allocatable: Mapping[str, str]) -> dict[str, str]:
         """Make the volumes that containers use; return their paths by name. Raises VolumeError, MissingSource, CsiError, ApiError."""
-        await asyncio.to_thread(directories.make, self.pod_directory(pod["metadata"]["uid"]))
+        await asyncio.to_thread(directories.make, self.pod_directory(uid_of(pod)))
         return {volume["name"]: await self._one(volume, pod, snapshot, allocatable) for volume in _used(pod)}
 
     async def refresh(self, pod: Object, snapshot: Snapshot, allocatable: Mapping[str, str]) -> None:
@@ -78,7 +78,7 @@ class VolumeManager:
             kind = _kind(volume)
             if kind in LIVE:
                 files = _files(volume, pod, snapshot, allocatable)
-                known, at = self._shown[pod["metadata"]["uid"]].get(volume["name"], (0, 0.0))
+                known, at = self._shown[uid_of(pod)].get(volume["name"], (0, 0.0))
                 if known != _mark(files) or time.monotonic() - at > LOOK_SECONDS:
                     await asyncio.to_thread(self._live, kind, volume, pod, files)
         if self.is_republished(pod):
@@ -112,7 +112,7 @@ class VolumeManager:
 
     async def mount(self, volume: Object, pod: Object) -> str:
         """Return where a PersistentVolume is for a pod without containers; the owners of its files stay. Raises as `setup`."""
-        await asyncio.to_thread(directories.make, self.pod_directory(pod["metadata"]["uid"]))
+        await asyncio.to_thread(directories.make, self.pod_directory(uid_of(pod)))
         return await self._persistent(volume, {**pod, "spec": {**pod["spec"], "securityContext": {}}}, read_only=False)
 
     def leftovers(self) -> list[str]:
@@ -137,7 +137,7 @@ class VolumeManager:
             published = await self._csi.setup_inline(pod, volume["name"], volume["csi"])
             return published.target
         if kind == "image":
-            return await self._images.setup(pod, volume, self.pod_directory(pod["metadata"]["uid"]))
+            return await self._images.setup(pod, volume, self.pod_directory(uid_of(pod)))
         if kind == "nfs":
             return await nfs.mount(volume["nfs"], self._path(pod, "nfs", volume["name"]), (), read_only=False)
         raise VolumeError(f"volume {volume['name']!r} is of type {kind}, which {NOT_MOUNTED}")
@@ -151,7 +151,7 @@ class VolumeManager:
             if writable and self._csi.leaves_group_to_node(volume):
                 await self._give_to_group(pod, published.target, volume)
             return published.target
-        name = volume["metadata"]["name"]
+        name = name_of(volume)
         if unfit := next((kind for kind in ("hostPath", "nfs") if kind in spec and spec.get("volumeMode") == "Block"), ""):
             raise VolumeError(f"persistentvolume {name!r}: type {unfit} does not support volumeMode Block")
         if "hostPath" in spec:
@@ -172,7 +172,7 @@ class VolumeManager:
 
     async def _give_to_group(self, pod: Object, target: str, volume: Object) -> None:
         """Let the pod's group have a claim's files, once: not at each start of a container, nor after a move. There may be millions."""
-        done, claim = self._given[pod["metadata"]["uid"]], (volume["spec"].get("claimRef") or {}).get("uid", target)
+        done, claim = self._given[uid_of(pod)], (volume["spec"].get("claimRef") or {}).get("uid", target)
         if claim not in done and not any(target in given for given in self._given.values()):  # a shared path has the first pod's group
             policy = (pod["spec"].get("securityContext") or {}).get("fsGroupChangePolicy") or "Always"
             await asyncio.to_thread(fs_group.give, Path(target), _fs_group(pod), policy)
@@ -191,7 +191,7 @@ class VolumeManager:
                     await self._csi.setup(pod, made, read_only=read_only, again=True)
 
     def _path(self, pod: Object, kind: str, name: str) -> Path:
-        return self.pod_directory(pod["metadata"]["uid"]) / "volumes" / PLUGINS[kind] / name
+        return self.pod_directory(uid_of(pod)) / "volumes" / PLUGINS[kind] / name
 
     def _live(self, kind: str, volume: Object, pod: Object, files: Payload) -> str:
         path = self._path(pod, kind, volume["name"])
@@ -199,7 +199,7 @@ class VolumeManager:
         if kind in MEMORY_BACKED and not mounts.is_mount_point(path):
             mounts.mount("tmpfs", path, "tmpfs", ["mode=0755"])
         atomic_writer.write(path, files, _fs_group(pod))
-        self._shown[pod["metadata"]["uid"]][volume["name"]] = (_mark(files), time.monotonic())
+        self._shown[uid_of(pod)][volume["name"]] = (_mark(files), time.monotonic())
         return str(path)
 
     def _empty(self, volume: Object, pod: Object, allocatable: Mapping[str, str]) -> str:
@@ -311,7 +311,7 @@ def _check_mode(pod: Object, name: str, mode: str) -> None:
 
 
 def _claim_name(pod: Object, volume: Object) -> str:
-    return str((volume.get("persistentVolumeClaim") or {}).get("claimName") or f"{pod['metadata']['name']}-{volume['name']}")
+    return str((volume.get("persistentVolumeClaim") or {}).get("claimName") or f"{name_of(pod)}-{volume['name']}")
 
 
 def _fs_group(pod: Object) -> int | None:

@@ -20,7 +20,7 @@ from moorings_core.kubernetes.scheduler.volumes.volume_binding import PodClaims,
 from moorings_core.kubernetes.scheduler.volumes.volume_listers import VolumeListers
 from moorings_core.ports.client import Create, Patch
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, uid_of
 
 from .pending_writes import PendingWrites
 from .recorders import Recorders
@@ -133,13 +133,13 @@ class BindingCycle:
 
 def expectation(waiting: QueuedPodInfo, node: str) -> Patch:
     """Return the write that shows autoscalers, and a scheduler that takes over, where a pod is about to be bound (KEP-5278)."""
-    patch = {"metadata": {"uid": waiting.pod["metadata"]["uid"]}, "status": {"nominatedNodeName": node}}
+    patch = {"metadata": {"uid": uid_of(waiting.pod)}, "status": {"nominatedNodeName": node}}
     return Patch(PODS, waiting.key.namespace, waiting.key.name, patch, "merge", "status")
 
 
 def binding(waiting: QueuedPodInfo, node: str) -> Create:
     """Return the write that binds a pod to its node."""
-    metadata = {"name": waiting.key.name, "namespace": waiting.key.namespace, "uid": waiting.pod["metadata"]["uid"]}
+    metadata = {"name": waiting.key.name, "namespace": waiting.key.namespace, "uid": uid_of(waiting.pod)}
     target = {"apiVersion": "v1", "kind": "Node", "name": node}
     body = {"apiVersion": "v1", "kind": "Binding", "metadata": metadata, "target": target}
     return Create(PODS, body, subresource="binding", name=waiting.key.name)

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import datetime
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 
 def unschedulable_patch(pod: Object, message: str, nominated: str = "") -> Object | None:
     """Return the strategic patch that sets both in a pod's status, or None if they are up to date."""
-    status = pod.get("status") or {}
+    status = status_of(pod)
     known = next((c for c in status.get("conditions", ()) if c["type"] == "PodScheduled"), None)
     same_node = nominated == (status.get("nominatedNodeName") or "")
     generation = pod["metadata"].get("generation")

@@ -18,7 +18,7 @@ from moorings_core.kubernetes.scheduler.scheduler_cache import SchedulerCache
 from moorings_core.kubernetes.scheduler.scheduling_queue import QueuedPodInfo, SchedulingQueue
 from moorings_core.ports.client import Client, Delete, Patch, Write
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, uid_of
 
 from .pending_writes import PendingWrites
 from .recorders import Recorders
@@ -84,7 +84,7 @@ class PreemptionExecutor:
             self._queue.retry(one.waiting, time.monotonic())
             return
         for victim in one.victims:
-            self._events.event(victim, "Normal", "Preempted", f"Preempted by pod {one.waiting.pod['metadata']['uid']} on node {one.node}")
+            self._events.event(victim, "Normal", "Preempted", f"Preempted by pod {uid_of(one.waiting.pod)} on node {one.node}")
         if not one.victims:
             self._requeuer.activate(self._evaluator.nominated_without_victims(one.node))
 

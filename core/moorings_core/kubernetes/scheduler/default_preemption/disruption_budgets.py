@@ -10,7 +10,7 @@ from moorings_core.base.scheme.selectors import LabelSelector, from_label_select
 from moorings_core.client.large_objects import is_large, run_in_worker_thread
 from moorings_core.kubernetes.scheduler.state.label_index import LabelIndex
 from moorings_core.kubernetes.scheduler.state.pod_info import PodInfo
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, key_of, status_of
 
 
 @dataclass(slots=True)
@@ -59,10 +59,10 @@ class DisruptionBudgets:
         """Handle a change of a budget."""
         budget = new or old
         assert budget is not None
-        key = Key(budget["metadata"]["namespace"], budget["metadata"]["name"])
+        key = key_of(budget)
         before = self._remove(key)
         self.changes += 1
-        selector, status = (new or {}).get("spec", {}).get("selector") or {}, (new or {}).get("status") or {}
+        selector, status = (new or {}).get("spec", {}).get("selector") or {}, status_of(new or {})
         if not any(selector.values()):  # an empty selector matches no pods here, as upstream
             return
         entry = Budget(selector, status.get("disruptionsAllowed") or 0, status.get("disruptedPods") or {}, self.changes)

@@ -13,7 +13,7 @@ from moorings_core.kubernetes.scheduler.placement.inter_pod_affinity import Inte
 from moorings_core.kubernetes.scheduler.placement.schedule_one import ScheduleResult
 from moorings_core.kubernetes.scheduler.state.node_info import NodeInfoTable
 from moorings_core.kubernetes.scheduler.state.pod_info import PodInfo
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, status_of
 
 from .candidate_cache import CandidateCache
 from .disruption_budgets import DisruptionBudgets
@@ -84,4 +84,4 @@ class PreemptionEvaluator:
 
     def _started(self, key: Key) -> str:
         pod = self.pod(key)
-        return str(((pod or {}).get("status") or {}).get("startTime") or NOT_STARTED)
+        return str(status_of(pod or {}).get("startTime") or NOT_STARTED)

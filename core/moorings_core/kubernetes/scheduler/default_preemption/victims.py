@@ -17,7 +17,7 @@ from moorings_core.kubernetes.scheduler.placement.schedule_one import PORTS_TAKE
 from moorings_core.kubernetes.scheduler.placement.topology_spread import Eligibility, SpreadAfterPreemption, domain_count
 from moorings_core.kubernetes.scheduler.state.node_info import NodeInfoTable
 from moorings_core.kubernetes.scheduler.state.pod_info import PodInfo
-from moorings_core.ports.objects import Key
+from moorings_core.ports.objects import Key, name_of
 
 from .disruption_budgets import DisruptionBudgets
 
@@ -83,7 +83,7 @@ class VictimSearch:
         chosen = [pod for pod in lower if pod.key in leaving]
         node = self._columns.nodes[position]
         assert node is not None
-        return Victims(node["metadata"]["name"], chosen, lost, self._started_first(chosen))
+        return Victims(name_of(node), chosen, lost, self._started_first(chosen))
 
     def _left(self, position: int, takes: Iterable[Sequence[int]]) -> list[int]:
         """Return what remains of each requested resource without the victims and with the pod."""

@@ -10,7 +10,7 @@ import json
 import math
 
 from moorings_core.kubernetes.scheduler.framework import Rejected
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from .claim_tracker import allocation_of, identity, results_of
 
@@ -26,7 +26,7 @@ def time_to_wait(claim: Object, timeout: float, now: float) -> float:
     since = claim["status"]["allocation"].get("allocationTimestamp")
     left = datetime.datetime.fromisoformat(since).timestamp() + timeout - now if since else math.inf
     if left <= 0:
-        raise Rejected(f"device binding timeout: claim={claim['metadata']['name']}")
+        raise Rejected(f"device binding timeout: claim={name_of(claim)}")
     return left
 
 
@@ -46,5 +46,5 @@ def _is_ready(claim: Object, result: Object) -> bool:
     }
     for failure in filter(None, map(true.get, result.get("bindingFailureConditions") or ())):
         why = f"reason={failure.get('reason', '')}, message={json.dumps(failure.get('message', ''))}"
-        raise Rejected(f"device binding failed: claim={claim['metadata']['name']}, {why}")
+        raise Rejected(f"device binding failed: claim={name_of(claim)}, {why}")
     return all(name in true for name in result["bindingConditions"])

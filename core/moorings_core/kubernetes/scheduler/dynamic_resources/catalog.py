@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from moorings_core.kubernetes.scheduler.state.node_info import NodeInfoTable
 from moorings_core.kubernetes.scheduler.state.position_changes import PositionChanges
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of, name_of
 
 from .structured.devices import PoolID
 from .structured.pools import Pool, PoolView, pool_id, selects_pool, views_of
@@ -48,16 +48,16 @@ class DeviceCatalog:
     def slice_changed(self, old: Object | None, new: Object | None) -> None:
         """Take in a change of a ResourceSlice."""
         if old is not None:
-            self._remove_slice(old["metadata"]["name"], old)
+            self._remove_slice(name_of(old), old)
         if new is not None:
-            self._add_slice(new["metadata"]["name"], new)
+            self._add_slice(name_of(new), new)
 
     def rule_changed(self, old: Object | None, new: Object | None) -> None:
         """Take in a change of a DeviceTaintRule."""
         if old is not None:
-            self._rule_concerns(self._rules.pop(old["metadata"]["name"]))
+            self._rule_concerns(self._rules.pop(name_of(old)))
         if new is not None:
-            self._rules[new["metadata"]["name"]] = new["spec"]
+            self._rules[name_of(new)] = new["spec"]
             self._rule_concerns(new["spec"])
 
     def count(self, results: Iterable[Object], sign: int) -> None:
@@ -79,7 +79,7 @@ class DeviceCatalog:
         if node is None:
             return ()
         if seen is None or seen.node is not node or seen.epoch != self.epoch:
-            clues = (None, node["metadata"]["name"], *(node["metadata"].get("labels") or {}).items())
+            clues = (None, name_of(node), *labels_of(node).items())
             pools = {pool for clue in clues if clue in self._by_clue for pool in self._by_clue[clue].values()}
             self._move_viewer(position, seen.pools if seen else (), pools)
             seen = self._seen[position] = _Seen(node, self.epoch, pools, views_of(map(self._pool, pools), node))

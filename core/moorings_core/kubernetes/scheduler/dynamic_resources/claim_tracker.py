@@ -9,7 +9,7 @@ import asyncio
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, status_of
 
 from .catalog import DeviceCatalog
 
@@ -126,7 +126,7 @@ def version(claim: Object) -> int:
 
 def allocation_of(claim: Object) -> Object | None:
     """Return status.allocation."""
-    found: Object | None = (claim.get("status") or {}).get("allocation")
+    found: Object | None = status_of(claim).get("allocation")
     return found
 
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from moorings_core.client.resources import RESOURCE_CLAIMS
 from moorings_core.ports.client import Delete, Patch, PatchType, Write
-from moorings_core.ports.objects import Object, finalizers_of, key_of
+from moorings_core.ports.objects import Object, finalizers_of, key_of, name_of, namespace_of, uid_of
 
 FINALIZER = "resource.kubernetes.io/delete-protection"
 
@@ -19,7 +19,7 @@ def is_protected(claim: Object) -> bool:
 
 def protect(claim: Object) -> Write:
     """Add the finalizer."""
-    return _patch(claim, {"metadata": {**_version(claim), "finalizers": [*(claim["metadata"].get("finalizers") or ()), FINALIZER]}})
+    return _patch(claim, {"metadata": {**_version(claim), "finalizers": [*finalizers_of(claim), FINALIZER]}})
 
 
 def allocate(claim: Object, allocation: Object, pod: Object, timestamp: str) -> Write:
@@ -35,7 +35,7 @@ def reserve(claim: Object, pod: Object) -> Write:
 
 def unreserve(claim: Object, pod: Object) -> Write:
     """Remove a pod from the consumers."""
-    return _consumers_patch(claim, {"$patch": "delete", "uid": pod["metadata"]["uid"]})
+    return _consumers_patch(claim, {"$patch": "delete", "uid": uid_of(pod)})
 
 
 def deallocate(claim: Object) -> Write:
@@ -51,7 +51,7 @@ def delete(claim: Object) -> list[Write]:
 
 
 def _consumer(pod: Object) -> Object:
-    return {"resource": "pods", "name": pod["metadata"]["name"], "uid": pod["metadata"]["uid"]}
+    return {"resource": "pods", "name": name_of(pod), "uid": uid_of(pod)}
 
 
 def _consumers_patch(claim: Object, entry: Object) -> Write:
@@ -63,4 +63,4 @@ def _version(claim: Object) -> Object:
 
 
 def _patch(claim: Object, patch: Object, subresource: str = "", type: PatchType = "merge") -> Write:
-    return Patch(RESOURCE_CLAIMS, claim["metadata"]["namespace"], claim["metadata"]["name"], patch, type, subresource)
+    return Patch(RESOURCE_CLAIMS, namespace_of(claim), name_of(claim), patch, type, subresource)

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from moorings_core.base.bounded_cache import BoundedCache
 from moorings_core.kubernetes.scheduler.state.node_array_types import Booleans
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import Object, key_of, name_of, spec_of
 
 from .catalog import DeviceCatalog
 from .claim_tracker import ClaimTracker, allocation_of
@@ -51,9 +51,9 @@ class Demands:
     def class_changed(self, old: Object | None, new: Object | None) -> None:
         """Take in a change of a DeviceClass."""
         if new is not None:
-            self._classes[new["metadata"]["name"]] = new
+            self._classes[name_of(new)] = new
         elif old is not None:
-            del self._classes[old["metadata"]["name"]]
+            del self._classes[name_of(old)]
         self._shapes.clear()
         self.extended.set_classes(self._classes)
 
@@ -83,5 +83,5 @@ class Demands:
 
 def devices_of(claim: Object) -> Object:
     """Return spec.devices."""
-    devices: Object = (claim.get("spec") or {}).get("devices") or {}
+    devices: Object = spec_of(claim).get("devices") or {}
     return devices

@@ -12,7 +12,7 @@ from moorings_core.base.component_helpers.sidecars import is_sidecar
 from moorings_core.base.values.quantity import to_int
 from moorings_core.client.resources import PODS, RESOURCE_CLAIMS
 from moorings_core.ports.client import Create, Patch, Write
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, owner_references_of
 
 from .claim_writes import FINALIZER
 
@@ -44,9 +44,9 @@ class ExtendedClaim(NamedTuple):
 
 def owner_uids(claim: Object) -> Sequence[str]:
     """Return the UID of the pod for whose extended resources a claim was made, if it was."""
-    if (claim["metadata"].get("annotations") or {}).get(ANNOTATION) != "true":
+    if annotations_of(claim).get(ANNOTATION) != "true":
         return ()
-    return [each["uid"] for each in claim["metadata"].get("ownerReferences") or () if each.get("controller")]
+    return [each["uid"] for each in owner_references_of(claim) if each.get("controller")]
 
 
 def extended_claim(spec: Object, classes: Mapping[str, str]) -> ExtendedClaim:

@@ -13,7 +13,7 @@ from moorings_core.base.values.quantity import to_int
 from moorings_core.kubernetes.scheduler.state.node_array_types import Booleans
 from moorings_core.kubernetes.scheduler.state.node_info import NodeInfoTable
 from moorings_core.kubernetes.scheduler.state.pod_resources import MAX_AMOUNT
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of, status_of
 
 IMPLICIT_PREFIX = "deviceclass.resource.kubernetes.io/"
 
@@ -30,7 +30,7 @@ class ExtendedResources:
     def set_classes(self, classes: Mapping[str, Object]) -> None:
         """Take in all DeviceClasses; of those that name one resource the newest wins, then the first by name."""
         by_age = sorted(sorted(classes, reverse=True), key=lambda name: classes[name]["metadata"].get("creationTimestamp") or "")
-        named = {resource: name for name in by_age if (resource := (classes[name].get("spec") or {}).get("extendedResourceName"))}
+        named = {resource: name for name in by_age if (resource := spec_of(classes[name]).get("extendedResourceName"))}
         self.classes = named | {IMPLICIT_PREFIX + name: name for name in classes}
         for resource in self._delegated.keys() - self.classes.keys():
             self._nodes.set_allocatable(resource, np.flatnonzero(self._nodes_without(resource)), 0)
@@ -58,7 +58,7 @@ class ExtendedResources:
         changed = self._nodes.node_changes.since(seen)
         for position in changed.tolist():
             node = self._nodes.nodes[position]
-            without[position] = node is not None and not to_int(((node.get("status") or {}).get("allocatable") or {}).get(resource, 0))
+            without[position] = node is not None and not to_int((status_of(node).get("allocatable") or {}).get(resource, 0))
         if len(changed):
             self._nodes.set_allocatable(resource, changed[without[changed]], MAX_AMOUNT)
         self._delegated[resource] = (self._nodes.node_changes.last, without)

@@ -9,7 +9,7 @@ from moorings_core.client.informer import Handler
 from moorings_core.client.resources import DEVICE_CLASSES, DEVICE_TAINT_RULES, PODS, RESOURCE_CLAIMS, RESOURCE_SLICES
 from moorings_core.kubernetes.scheduler.framework import CycleState, Handle, Plugin, Rejected
 from moorings_core.kubernetes.scheduler.profiles.profile import Profile
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, name_of, namespace_of
 
 from .arguments import NAME, arguments_of
 from .catalog import DeviceCatalog
@@ -72,7 +72,7 @@ class DynamicResources(Plugin):
     def pre_filter(self, pod: Object, profile: Profile) -> CycleState:
         """Begin an attempt. Raises Rejected."""
         prepared, self._prepared = self._prepared, False
-        if prepared and self._pods.get(pod["metadata"]["name"], pod["metadata"]["namespace"]) is None:
+        if prepared and self._pods.get(name_of(pod), namespace_of(pod)) is None:
             raise Rejected("pod was deleted during the search for devices")  # before it is remembered as waiting
         pod = self._newest(pod)
         keys = claim_keys(pod) or {}
@@ -83,7 +83,7 @@ class DynamicResources(Plugin):
 
     def _newest(self, pod: Object) -> Object:
         """Return a pod with its newest status, which the queue does not keep up."""
-        return self._pods.get(pod["metadata"]["name"], pod["metadata"]["namespace"]) or pod
+        return self._pods.get(name_of(pod), namespace_of(pod)) or pod
 
     def _is_on_its_way(self, claim: Key, generated: bool, pod: Key) -> bool:
         flight = self._tracker.in_flight(claim)

@@ -6,7 +6,7 @@ from collections.abc import Callable, Container
 
 from moorings_core.base.component_helpers.pod_claims import claim_names, consumers, is_owner, is_reserved_for
 from moorings_core.kubernetes.scheduler.framework import Rejected
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, namespace_of
 
 from .structured.requests import alternatives_of, full_name
 
@@ -17,7 +17,7 @@ MAX_CONSUMERS = 256
 def claim_keys(pod: Object) -> dict[Key, bool] | None:
     """Return the claims of a pod, each with whether it is made from a template; None until the pod's status names all of these."""
     names, given = claim_names(pod).values(), {each.get("resourceClaimName") for each in pod["spec"].get("resourceClaims") or ()}
-    return None if None in names else {Key(pod["metadata"]["namespace"], name): name not in given for name in names if name}
+    return None if None in names else {Key(namespace_of(pod), name): name not in given for name in names if name}
 
 
 def usable_claims(pod: Object, get: Callable[[Key], Object | None]) -> list[Object]:

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from moorings_core.base.component_helpers.pod_claims import is_reserved_for
 from moorings_core.kubernetes.scheduler.framework import Rejected
 from moorings_core.ports.client import Write
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, uid_of
 
 from . import claim_writes
 from .binding_conditions import time_to_wait
@@ -62,10 +62,10 @@ class Reservation:
         if self._uncreated is not None:
             (extended, flight), self._uncreated, key = self._uncreated, None, key_of(results[0])
             self._tracker.rename(flight, key)
-            self.claims[key] = (results[0]["metadata"]["uid"], flight.allocation)
+            self.claims[key] = (uid_of(results[0]), flight.allocation)
             self._announcement = [extended.announce(self._pod, key.name)]
         for result in results:
-            if result["metadata"]["uid"] != self._pod["metadata"]["uid"]:
+            if uid_of(result) != uid_of(self._pod):
                 self._tracker.stored(result)
 
     def has_binding_conditions(self) -> bool:

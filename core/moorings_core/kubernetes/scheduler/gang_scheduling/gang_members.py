@@ -11,7 +11,7 @@ from moorings_core.kubernetes.scheduler.cycles.pending_writes import PendingWrit
 from moorings_core.kubernetes.scheduler.profiles.profile import DEFAULT_SCHEDULER
 from moorings_core.kubernetes.scheduler.state.listers import Lister
 from moorings_core.kubernetes.scheduler.state.pod_resources import finished
-from moorings_core.ports.objects import Key, Object, is_deleting, key_of
+from moorings_core.ports.objects import Key, Object, is_deleting, key_of, namespace_of, status_of
 
 Role = Literal["bound", "pending", ""]
 
@@ -87,7 +87,7 @@ class GangMembers:
 
     def of(self, pod: Object) -> Gang | None:
         """Return the gang of a pod."""
-        return self.gangs.get(Key(pod["metadata"]["namespace"], pod_group_name(pod)))
+        return self.gangs.get(Key(namespace_of(pod), pod_group_name(pod)))
 
     def wake(self, gang: Gang) -> None:
         """Have a gang decided again: any member does that for all."""
@@ -129,7 +129,7 @@ class GangMembers:
             return ""
         spec = pod["spec"]
         if spec.get("nodeName"):
-            return "" if (pod.get("status") or {}).get("phase") == "Failed" else "bound"
+            return "" if status_of(pod).get("phase") == "Failed" else "bound"
         is_ours = spec.get("schedulerName", DEFAULT_SCHEDULER) in self._schedulers
         return "pending" if is_ours and not spec.get("schedulingGates") and not finished(pod) else ""
 

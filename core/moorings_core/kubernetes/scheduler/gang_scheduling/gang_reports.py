@@ -13,7 +13,7 @@ from moorings_core.kubernetes.scheduler.cycles.recorders import Recorders
 from moorings_core.kubernetes.scheduler.default_preemption.preemption import PreemptionEvaluator
 from moorings_core.ports.client import Client, Patch
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Key, Object, condition_of
+from moorings_core.ports.objects import Key, Object, condition_of, resource_version_of, uid_of
 
 from .gang_members import Gang
 
@@ -51,7 +51,7 @@ class PodReports:
         if (patch := unschedulable_patch(pod, message, self._evaluator.nominations.node_of(key))) is None:
             return None
         self._events.event(pod, "Warning", "FailedScheduling", message)
-        return Patch(PODS, key.namespace, key.name, {"metadata": {"uid": pod["metadata"]["uid"]}, **patch}, "strategic", "status")
+        return Patch(PODS, key.namespace, key.name, {"metadata": {"uid": uid_of(pod)}, **patch}, "strategic", "status")
 
 
 class GroupReports:
@@ -79,7 +79,7 @@ class GroupReports:
         await asyncio.sleep(0)
         if gang.group is None or (condition := wanted_condition(gang.group, len(gang.bound), gang.failure)) is None:
             return True
-        patch = {"metadata": {"resourceVersion": gang.group["metadata"]["resourceVersion"]}, "status": {"conditions": [condition]}}
+        patch = {"metadata": {"resourceVersion": resource_version_of(gang.group)}, "status": {"conditions": [condition]}}
         try:
             await self._client.patch(POD_GROUPS, gang.key.name, gang.key.namespace, patch, type="strategic", subresource="status")
         except ApiError as error:

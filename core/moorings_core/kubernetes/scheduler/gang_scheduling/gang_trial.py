@@ -22,7 +22,7 @@ from moorings_core.kubernetes.scheduler.scheduling_queue import QueuedPodInfo
 from moorings_core.kubernetes.scheduler.state.pod_info import PodInfo
 from moorings_core.kubernetes.scheduler.state.pod_resources import finished
 from moorings_core.kubernetes.scheduler.volumes.volume_binding import claim_names
-from moorings_core.ports.objects import Key, Object, labels_of
+from moorings_core.ports.objects import Key, Object, labels_of, name_of
 
 MAX_PASSES = 3
 """A pod that did not fit is tried again, as its affinity or spread may need the members after it"""
@@ -205,4 +205,4 @@ def unplace(parts: Components, placement: Placement) -> None:
     """Give back the node, the volumes and what plugins have reserved for a member."""
     if parts.cache.is_assumed_pod(placement.decision.waiting.key):
         parts.cache.forget_pod(placement.decision.waiting.key)
-    parts.volumes.available.revert_assumed(volume["metadata"]["name"] for volume in placement.volumes.values())
+    parts.volumes.available.revert_assumed(name_of(volume) for volume in placement.volumes.values())

@@ -11,7 +11,7 @@ from moorings_core.base.component_helpers.node_affinity import is_selected, matc
 from moorings_core.base.component_helpers.node_features import missing_features
 from moorings_core.kubernetes.scheduler.state.node_info import NodeInfoTable
 from moorings_core.kubernetes.scheduler.state.pod_resources import CPU, PODS
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of
 
 from . import node_filters as filters
 from .equivalence_class import EquivalenceClass
@@ -61,7 +61,7 @@ def _taints(pods: EquivalenceClass, node: Object, *, cordoned: bool) -> Iterator
 
 
 def _labels(pods: EquivalenceClass, node: Object) -> Iterator[str]:
-    own = node["metadata"].get("labels", {})
+    own = labels_of(node)
     for key, value in [each for each in pods.node_selector.items() if own.get(each[0]) != each[1]][:MAX_LISTED]:
         yield f"it lacks the label {key}={value}" + (f" (it has {own[key]})" if key in own else "")
     if not is_selected({}, pods.affinity, node):

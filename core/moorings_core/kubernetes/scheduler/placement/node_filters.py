@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from moorings_core.base.component_helpers.node_affinity import is_selected, matches_term
 from moorings_core.base.component_helpers.node_features import missing_features
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from .equivalence_class import EquivalenceClass
 
@@ -67,7 +67,7 @@ def own_failures(pods: EquivalenceClass, node: Object) -> tuple[int, int]:
 
 def selection_failures(pods: EquivalenceClass, node: Object) -> int:
     """Return the failures by a node's name and labels."""
-    failures = OTHER_NAME * (pods.node_name not in ("", node["metadata"]["name"]))
+    failures = OTHER_NAME * (pods.node_name not in ("", name_of(node)))
     failures |= NOT_ENFORCED * (not is_selected({}, pods.profile.added_affinity, node))
     return failures | NOT_AFFINE * (not is_selected(pods.node_selector, pods.affinity, node))
 

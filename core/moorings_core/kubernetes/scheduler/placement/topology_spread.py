@@ -17,7 +17,7 @@ from moorings_core.base.scheme.selectors import LabelSelector, from_label_select
 from moorings_core.kubernetes.scheduler.profiles.profile import DEFAULT_PROFILE, Profile
 from moorings_core.kubernetes.scheduler.state.domain_tally import DomainCount
 from moorings_core.kubernetes.scheduler.state.node_array_types import ALL
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of
 
 if TYPE_CHECKING:
     from moorings_core.kubernetes.scheduler.state.node_array_types import Booleans, Integers, Selection
@@ -64,7 +64,7 @@ def constraints_of(
 
     Source: buildDefaultConstraints of the PodTopologySpread plugin
     """
-    labels, given = pod["metadata"].get("labels", {}), pod["spec"].get("topologySpreadConstraints")
+    labels, given = labels_of(pod), pod["spec"].get("topologySpreadConstraints")
     require_labels = bool(given) or profile.default_constraints is not None
     if not given:
         defaults = SYSTEM_DEFAULTS if profile.default_constraints is None else profile.default_constraints

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 import orjson
 
 from moorings_core.base.scheme.selectors import LabelSelector, from_label_selector
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, namespace_of
 
 LabelsOf = Callable[[str], Mapping[str, str]]
 """labels_of(namespace) -> its labels"""
@@ -44,7 +44,7 @@ def affinity_terms(pod: Object) -> Sequence[AffinityTerm]:
     affinity = pod["spec"].get("affinity")
     if not affinity or not (affinity.get("podAffinity") or affinity.get("podAntiAffinity")):
         return ()
-    found, namespace = [], pod["metadata"]["namespace"]
+    found, namespace = [], namespace_of(pod)
     for kind, near in (("podAffinity", True), ("podAntiAffinity", False)):
         given = affinity.get(kind) or {}
         found += [_term(raw, namespace, near, 0) for raw in given.get("requiredDuringSchedulingIgnoredDuringExecution") or ()]

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 from moorings_core.client.resources import REPLICA_SETS, REPLICATION_CONTROLLERS, STATEFUL_SETS
-from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.ports.objects import Key, Object, Resource, key_of, labels_of, owner_references_of
 
 from .label_index import LabelIndex
 
@@ -58,14 +58,14 @@ class DefaultSelector:
         if not self._services and own.keys() == {"matchLabels"} and own["matchLabels"]:
             return own
         labels: dict[str, str] = {}
-        for selector in self._services.selecting(namespace, pod["metadata"].get("labels") or {}).values():
+        for selector in self._services.selecting(namespace, labels_of(pod)).values():
             labels |= selector
         labels |= own.get("matchLabels") or {}  # all of them select the pod, so they agree
         merged = {"matchLabels": labels, "matchExpressions": own.get("matchExpressions")}
         return {name: part for name, part in merged.items() if part}
 
     def _of_controller(self, pod: Object, namespace: str) -> Object:
-        owners = [each for each in pod["metadata"].get("ownerReferences") or () if each.get("controller")]
+        owners = [each for each in owner_references_of(pod) if each.get("controller")]
         owner = owners[0] if owners else None
         get = self._controllers.get((owner["apiVersion"], owner["kind"])) if owner else None
         controller = get(owner["name"], namespace) if owner and get else None

@@ -18,7 +18,7 @@ from moorings_core.client.resources import (
     STORAGE_CLASSES,
     VOLUME_ATTACHMENTS,
 )
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, labels_of
 
 from .default_selector import CONTROLLERS
 from .listers import Lister, ListerOf
@@ -51,7 +51,7 @@ class SchedulerInformers:
     def namespace_labels(self, namespace: str) -> Mapping[str, str]:
         """Return the labels of a namespace; none if it is not known."""
         found = self.namespaces.get(namespace)
-        return {} if found is None else found["metadata"].get("labels") or {}
+        return {} if found is None else labels_of(found)
 
 
 def claim_reference(volume: Object) -> str:

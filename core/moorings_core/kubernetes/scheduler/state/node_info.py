@@ -19,7 +19,7 @@ from numpy.typing import NDArray
 from moorings_core.base.bounded_cache import BoundedCache
 from moorings_core.base.component_helpers.host_ports import HostPort, collides
 from moorings_core.base.scheme.selectors import LabelSelector
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, labels_of, name_of
 
 from .affinity_index import PodAffinityIndex
 from .affinity_terms import AffinityTerm
@@ -93,7 +93,7 @@ class NodeInfoTable:
 
     def set_node(self, node: Object) -> None:
         """Add or update a Node."""
-        name = node["metadata"]["name"]
+        name = name_of(node)
         position = self.index.get(name)
         if position is None:
             position = self._free_position()
@@ -111,7 +111,7 @@ class NodeInfoTable:
 
     def set_images(self, node: Object) -> None:
         """Update only the images of a node."""
-        position = self.index[node["metadata"]["name"]]
+        position = self.index[name_of(node)]
         self.images.set(position, node.get("status", {}).get("images") or ())
         self.usage_changes.note(position)
 
@@ -195,7 +195,7 @@ class NodeInfoTable:
     def name_at(self, position: int) -> str:
         """Return the name of a node."""
         node = self.nodes[position]
-        return str(node["metadata"]["name"]) if node else ""
+        return name_of(node) if node else ""
 
     def pod(self, key: Key) -> PodInfo | None:
         """Return a pod that counts on a node, or None."""
@@ -233,7 +233,7 @@ class NodeInfoTable:
     def pods_at(self, position: int) -> Collection[PodInfo]:
         """Return the pods of the node at `position`, nominated ones included."""
         node = self.nodes[position]
-        return self._on_node.get(node["metadata"]["name"], {}).values() if node else ()
+        return self._on_node.get(name_of(node), {}).values() if node else ()
 
     def ports_in_use(self, position: int, leaving: Container[Key] = ()) -> Iterable[HostPort]:
         """Return the host ports in use on the node at `position`, except those of pods in `leaving`."""
@@ -266,7 +266,7 @@ class NodeInfoTable:
 
     def topology(self, key: str) -> Domains:
         """Return the domains of a label."""
-        found = self._domains.get(key) or Domains(lambda node: node["metadata"].get("labels", {}).get(key))
+        found = self._domains.get(key) or Domains(lambda node: labels_of(node).get(key))
         self._domains[key] = found
         return found.refresh(self.nodes, self.node_changes)
 

@@ -18,7 +18,7 @@ from moorings_core.base.component_helpers.node_affinity import matches_term
 from moorings_core.kubernetes.scheduler.state.node_array_types import Booleans, Integers
 from moorings_core.kubernetes.scheduler.state.node_domains import Domains
 from moorings_core.kubernetes.scheduler.state.node_info import NodeInfoTable
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of, name_of
 
 # The key that stands for a node's name; of several requirements' values; tables that stay when empty, as the next object needs them
 NAME = ""
@@ -70,8 +70,8 @@ class TermTable:
             own[own == lowest[numbers]] = ranks[-1]
 
     def _value_of(self, node: Object) -> str | None:
-        labels = node["metadata"].get("labels") or {}
-        values = [node["metadata"]["name"] if key == NAME else labels[key] for key in self._keys if key == NAME or key in labels]
+        labels = labels_of(node)
+        values = [name_of(node) if key == NAME else labels[key] for key in self._keys if key == NAME or key in labels]
         return None if len(values) < len(self._keys) or (self._rest and not matches_term(self._rest, node)) else "\0".join(values)
 
 

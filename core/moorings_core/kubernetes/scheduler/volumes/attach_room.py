@@ -11,7 +11,7 @@ from moorings_core.base.bounded_cache import BoundedCache
 from moorings_core.kubernetes.scheduler.state.node_array_types import Booleans, Integers
 from moorings_core.kubernetes.scheduler.state.node_info import NodeInfoTable
 from moorings_core.kubernetes.scheduler.state.position_changes import NO_POSITIONS
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.objects import Key, Object, key_of, name_of
 
 from .node_volume_limits import NO_DRIVER, TOO_MANY, NodeView, Volumes, filter_node, must_be_there, sources_of, volumes_on
 from .volume_binding import VolumeView
@@ -38,7 +38,7 @@ class AttachRoom:
     def changed(self, old: Object | None, new: Object | None) -> None:
         """Handle a change of a CSINode or a VolumeAttachment."""
         for each in filter(None, (old, new) if self._room else ()):
-            position = self._columns.index.get(each["spec"].get("nodeName") or each["metadata"]["name"])
+            position = self._columns.index.get(each["spec"].get("nodeName") or name_of(each))
             if position is not None:
                 self._columns.usage_changes.note(position)
 

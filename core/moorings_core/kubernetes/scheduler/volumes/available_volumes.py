@@ -15,7 +15,7 @@ from moorings_core.base.component_helpers.storage_class import class_of
 from moorings_core.base.component_helpers.volume_marks import move_of
 from moorings_core.base.component_helpers.volume_matching import candidates, is_free, size
 from moorings_core.kubernetes.scheduler.state.node_array_types import Booleans
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from .accessible import Accessible
 
@@ -37,7 +37,7 @@ class ClassVolumes:
         """Add or replace a volume."""
         required = required_nodes(volume)
         terms = required.get("nodeSelectorTerms") or () if required else None
-        row = self.all.put(volume["metadata"]["name"], volume, terms, volume_size(volume))
+        row = self.all.put(name_of(volume), volume, terms, volume_size(volume))
         self.sizes[row : row + 1] = array("q", [volume_size(volume)])
         for claim, matches in self._kinds.values():
             matches[row : row + 1] = [bool(candidates(claim, (volume,)))]
@@ -97,7 +97,7 @@ class AvailableVolumes:
 
     def assume(self, volume: Object) -> None:
         """Assume a volume as bound: the cache shows it later."""
-        self._given[volume["metadata"]["name"]] = volume
+        self._given[name_of(volume)] = volume
         self._remove(volume)
 
     def revert_assumed(self, names: Iterable[str]) -> None:
@@ -110,7 +110,7 @@ class AvailableVolumes:
         """Handle a change of a volume."""
         volume = old or new
         assert volume is not None
-        self._given.pop(volume["metadata"]["name"], None)
+        self._given.pop(name_of(volume), None)
         self._remove(volume)
         if new is not None and is_free(new):
             self._classes[class_of(new)] = among = self._classes.get(class_of(new)) or ClassVolumes()
@@ -118,7 +118,7 @@ class AvailableVolumes:
 
     def _remove(self, volume: Object) -> None:
         if (among := self._classes.get(class_of(volume))) is not None:
-            among.remove(volume["metadata"]["name"])
+            among.remove(name_of(volume))
             if not among.all and len(self._classes) > KEPT_CLASSES:
                 del self._classes[class_of(volume)]
 

@@ -14,7 +14,7 @@ import numpy as np
 from moorings_core.kubernetes.scheduler.state.node_array_types import Booleans, Integers
 from moorings_core.kubernetes.scheduler.state.node_info import NodeInfoTable
 from moorings_core.kubernetes.scheduler.state.node_selector_masks import selector_mask
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, name_of
 
 from .available_volumes import ClassVolumes, MatchingVolumes, claim_size, required_nodes, volume_size
 
@@ -28,7 +28,7 @@ class StaticBindings:
     def __init__(self, waiting: Sequence[tuple[Object, Object]], choice: Callable[[Object], MatchingVolumes]) -> None:
         """waiting: (claim, class); choice: a claim to the volumes that it can have."""
         claims = [claim for claim, storage_class in waiting if not _is_being_made(claim, storage_class)]
-        self._choices = [(claim["metadata"]["name"], choice(claim)) for claim in sorted(claims, key=claim_size)]
+        self._choices = [(name_of(claim), choice(claim)) for claim in sorted(claims, key=claim_size)]
 
     def __bool__(self) -> bool:
         """Whether there is any."""
@@ -39,10 +39,10 @@ class StaticBindings:
         given: dict[str, Object] = {}
         taken = set[str]()
         for claim, choice in self._choices:
-            found = next((v for v in choice.near(node) if v["metadata"]["name"] not in taken), None)
+            found = next((v for v in choice.near(node) if name_of(v) not in taken), None)
             if found is not None:
                 given[claim] = found
-                taken.add(found["metadata"]["name"])
+                taken.add(name_of(found))
             elif choice.reserved is not None:
                 return None
         return given
@@ -64,4 +64,4 @@ class StaticBindings:
 
 def _is_being_made(claim: Object, storage_class: Object) -> bool:
     """Whether a provisioner is at work on it; schedulers of earlier versions selected a node also for classes without a provisioner."""
-    return storage_class["provisioner"] != NO_PROVISIONER and SELECTED_NODE in (claim["metadata"].get("annotations") or {})
+    return storage_class["provisioner"] != NO_PROVISIONER and SELECTED_NODE in annotations_of(claim)

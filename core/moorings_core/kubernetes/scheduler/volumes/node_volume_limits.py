@@ -11,7 +11,7 @@ from collections.abc import Callable, Collection, Container, Iterable, Iterator,
 from dataclasses import dataclass
 
 from moorings_core.base.component_helpers.storage_class import class_of
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, namespace_of
 
 from .find_matching_volumes import NO_PROVISIONER
 from .volume_binding import VolumeView, claim_names
@@ -41,7 +41,7 @@ def volumes_of(claims: Iterable[Key], view: VolumeView) -> Volumes:
 
 def wanted_by(pod: Object, view: VolumeView) -> Volumes:
     """Return the volumes that a pod needs attached to its node."""
-    return volumes_of((Key(pod["metadata"]["namespace"], name) for name in claim_names(pod)), view)
+    return volumes_of((Key(namespace_of(pod), name) for name in claim_names(pod)), view)
 
 
 def filter_node(wanted: Volumes, node: str, view: VolumeView, nodes: NodeView, leaving: Container[Key] = ()) -> str:

@@ -5,7 +5,7 @@ The node checks the rest when it admits the pod; it knows nothing of claims then
 
 from __future__ import annotations
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, namespace_of
 
 from .volume_binding import Unschedulable, VolumeView, claim_names
 
@@ -17,5 +17,5 @@ def check_claims(pod: Object, view: VolumeView) -> None:
     if pod["spec"].get("resourceClaims"):
         raise Unschedulable("a pod on reclaimed resources can't have resource claims")
     for name in claim_names(pod):
-        if "ReadWriteOncePod" in ((view.claim(name, pod["metadata"]["namespace"]) or {"spec": {}})["spec"].get("accessModes") or ()):
+        if "ReadWriteOncePod" in ((view.claim(name, namespace_of(pod)) or {"spec": {}})["spec"].get("accessModes") or ()):
             raise Unschedulable(f'a pod on reclaimed resources can\'t use the ReadWriteOncePod claim "{name}"')

@@ -18,7 +18,7 @@ from moorings_core.base.component_helpers.volume_marks import awaits_data
 from moorings_core.base.component_helpers.volume_matching import reservation
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
 from moorings_core.ports.client import Patch, Write
-from moorings_core.ports.objects import Key, Object, annotation_of, key_of
+from moorings_core.ports.objects import Key, Object, annotation_of, annotations_of, is_deleting, key_of, labels_of, name_of, namespace_of
 
 from .available_volumes import MatchingVolumes, claim_size
 from .find_matching_volumes import NO_PROVISIONER, SELECTED_NODE, StaticBindings
@@ -89,12 +89,12 @@ def claims_of(pod: Object, view: VolumeView) -> PodClaims:
     """Sort the pod's claims. Raises Unschedulable where one is missing, lost or not yet bound and not waiting for a node."""
     if not claim_names(pod):
         return NO_CLAIMS
-    namespace, bound, waiting, rivals = pod["metadata"]["namespace"], [], [], set[Key]()
+    namespace, bound, waiting, rivals = namespace_of(pod), [], [], set[Key]()
     for name in claim_names(pod):
         claim = view.claim(name, namespace)
         if claim is None:
             raise Unschedulable(f'persistentvolumeclaim "{name}" not found', Key(namespace, name))
-        if claim["metadata"].get("deletionTimestamp"):
+        if is_deleting(claim):
             raise Unschedulable(f'persistentvolumeclaim "{name}" is being deleted')
         if awaits_data(claim):
             raise Unschedulable(f'persistentvolumeclaim "{name}" waits for its data to be restored', Key(namespace, name))
@@ -117,13 +117,13 @@ def claim_names(pod: Object) -> list[str]:
         if "persistentVolumeClaim" in volume:
             names.append(volume["persistentVolumeClaim"]["claimName"])
         elif "ephemeral" in volume:
-            names.append(f"{pod['metadata']['name']}-{volume['name']}")
+            names.append(f"{name_of(pod)}-{volume['name']}")
     return names
 
 
 def is_bound(claim: Object) -> bool:
     """Whether a claim is bound for good: the volume is named and the binder has finished."""
-    return bool(claim["spec"].get("volumeName")) and BOUND in claim["metadata"].get("annotations", {})
+    return bool(claim["spec"].get("volumeName")) and BOUND in annotations_of(claim)
 
 
 def filter_node(claims: PodClaims, node: Object, view: VolumeView) -> str:
@@ -133,13 +133,13 @@ def filter_node(claims: PodClaims, node: Object, view: VolumeView) -> str:
         if required and not matches_node_selector(required, node):
             return NOT_AFFINE
     for claim, _ in claims.waiting:
-        if selected_node(claim) not in ("", node["metadata"]["name"]):
+        if selected_node(claim) not in ("", name_of(node)):
             return NOT_AFFINE
     given = claims.existing.on(node)
     if given is None:
         return NO_VOLUME
     for claim, storage_class in claims.waiting:
-        reason = "" if claim["metadata"]["name"] in given else _reason_against_making(claim, storage_class, node, view)
+        reason = "" if name_of(claim) in given else _reason_against_making(claim, storage_class, node, view)
         if reason:
             return reason
     return ""
@@ -155,7 +155,7 @@ def writes_before_binding(claims: PodClaims, node: str, given: Mapping[str, Obje
         metadata = claim["metadata"]
         volume = given.get(metadata["name"])
         if volume is not None:
-            writes.append(Patch(PERSISTENT_VOLUMES, "", volume["metadata"]["name"], reservation(claim, volume)))
+            writes.append(Patch(PERSISTENT_VOLUMES, "", name_of(volume), reservation(claim, volume)))
         elif selected_node(claim) != node:
             patch = {"metadata": {"annotations": {SELECTED_NODE: node}, "resourceVersion": metadata["resourceVersion"]}}
             writes.append(Patch(PERSISTENT_VOLUME_CLAIMS, metadata["namespace"], metadata["name"], patch))
@@ -175,7 +175,7 @@ def can_be_provisioned(claim: Object, storage_class: Object) -> bool:
 def source_topology(claim: Object) -> Mapping[str, str]:
     """Return the labels of the nodes that can reach the claim's data source. Users can write them: invalid ones match no node."""
     try:
-        labels = json.loads(claim["metadata"].get("annotations", {}).get(SOURCE_TOPOLOGY) or "{}")
+        labels = json.loads(annotations_of(claim).get(SOURCE_TOPOLOGY) or "{}")
     except (ValueError, RecursionError):
         labels = None
     if isinstance(labels, dict) and all(isinstance(value, str) for value in labels.values()):
@@ -192,12 +192,12 @@ def publishes_capacity(storage_class: Object, view: VolumeView) -> bool:
 def _reason_against_making(claim: Object, storage_class: Object, node: Object, view: VolumeView) -> str:
     if not can_be_provisioned(claim, storage_class):
         return NO_VOLUME
-    labels = node["metadata"].get("labels", {})
+    labels = labels_of(node)
     if not allows_topology(storage_class.get("allowedTopologies") or (), labels):
         return NOT_TOPOLOGY
     if any(labels.get(key) != value for key, value in source_topology(claim).items()):
         return NOT_SOURCE
-    capacities = view.capacities(storage_class["metadata"]["name"])
+    capacities = view.capacities(name_of(storage_class))
     return "" if not publishes_capacity(storage_class, view) or capacities.suffices(claim_size(claim), node) else NO_ROOM
 
 

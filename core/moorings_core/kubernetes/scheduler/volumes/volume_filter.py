@@ -16,7 +16,7 @@ from moorings_core.kubernetes.scheduler.profiles.profile import DEFAULT_PROFILE,
 from moorings_core.kubernetes.scheduler.state.node_array_types import Booleans, Integers, Rejections
 from moorings_core.kubernetes.scheduler.state.node_info import NodeInfoTable
 from moorings_core.kubernetes.scheduler.state.node_selector_masks import only_candidate, selector_mask
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, name_of
 
 from . import node_volume_limits, volume_binding, volume_zone
 from .attach_room import AttachRoom
@@ -114,7 +114,7 @@ class VolumeFilter:
             return volume_binding.IN_USE
         if self._kept is not None and self._kept[position]:
             return ATTACH_LIMITED
-        reason = node_volume_limits.filter_node(self._wanted, node["metadata"]["name"], self._view, self._nodes, leaving)
+        reason = node_volume_limits.filter_node(self._wanted, name_of(node), self._view, self._nodes, leaving)
         reason = reason or (volume_binding.filter_node(self._claims, node, self._view) if self._binds else "")
         return reason or volume_zone.filter_node(self._zones, node)
 

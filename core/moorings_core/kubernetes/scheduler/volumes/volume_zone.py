@@ -12,7 +12,7 @@ import numpy as np
 from moorings_core.kubernetes.scheduler.state.node_array_types import Booleans
 from moorings_core.kubernetes.scheduler.state.node_info import NodeInfoTable
 from moorings_core.kubernetes.scheduler.state.node_selector_masks import values_mask
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of
 
 OTHER_ZONE = "node(s) had no available volume zone"
 LABELS = {
@@ -27,13 +27,13 @@ Zones = Sequence[tuple[str, Sequence[str]]]
 
 def zones_of(volumes: Iterable[Object]) -> Zones:
     """Return what the volumes require of a node."""
-    labels = (each for volume in volumes for each in (volume["metadata"].get("labels") or {}).items())
+    labels = (each for volume in volumes for each in labels_of(volume).items())
     return [(key, values) for key, value in labels if key in LABELS and all(values := value.split("__"))]
 
 
 def filter_node(zones: Zones, node: Object) -> str:
     """Return the reason against a node, or ""."""
-    labels = node["metadata"].get("labels", {})
+    labels = labels_of(node)
     elsewhere = any(labels.get(key, labels.get(LABELS[key])) not in values for key, values in zones)
     return OTHER_ZONE if elsewhere and not LABELS.keys().isdisjoint(labels) else ""
 

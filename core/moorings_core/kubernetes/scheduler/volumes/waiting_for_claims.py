@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from moorings_core.base.component_helpers.volume_marks import awaits_data
-from moorings_core.ports.objects import Key, Object, annotation_of
+from moorings_core.ports.objects import Key, Object, annotation_of, status_of
 
 from .find_matching_volumes import SELECTED_NODE
 from .volume_binding import is_bound
@@ -87,7 +87,7 @@ class PodsWaitingForClaims:
 
 def _is_usable(claim: Object) -> bool:
     """Whether a claim is bound, also by its status: nodes don't mount it before."""
-    return is_bound(claim) and (claim.get("status") or {}).get("phase") == "Bound"
+    return is_bound(claim) and status_of(claim).get("phase") == "Bound"
 
 
 def _is_given_back(old: Object | None, new: Object, node: str) -> bool:

@@ -12,7 +12,7 @@ from moorings_core.kubernetes.simulated_nodes.clock import chance, draw
 from moorings_core.kubernetes.simulated_nodes.driver import OtherWrite, Step
 from moorings_core.kubernetes.simulated_nodes.kinds import Kinds
 from moorings_core.ports.client import Write
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, name_of
 
 from . import steps
 from .queries import Answers, Queries
@@ -51,7 +51,7 @@ class StagedLifecycle:
     def _play(self, stage: Stage, obj: Object, now: float) -> Sequence[Write | OtherWrite]:
         self._check_subresources(stage)
         kind, resource = stage.kind, self.resource()
-        node = obj["spec"]["nodeName"] if kind == "Pod" else obj["metadata"]["name"]
+        node = obj["spec"]["nodeName"] if kind == "Pod" else name_of(obj)
         addresses = self._addresses(node) if kind in steps.ON_NODES else NodeAddresses(())
         typed = obj | {"apiVersion": resource.api_version, "kind": resource.kind}  # items of a list have neither
         writes = steps.writes(stage.actions, Subject(typed, addresses, now), resource, self._kinds)

@@ -10,6 +10,7 @@ from moorings_core.kubernetes.simulated_nodes.errors import StageError
 from moorings_core.kubernetes.simulated_nodes.kinds import Kinds, kind_name
 from moorings_core.kubernetes.simulated_nodes.routing import CreateAs, PatchAs
 from moorings_core.ports.client import PatchType
+from moorings_core.ports.objects import namespace_of
 
 from .fields import Fields
 from .templates import Subject, Template
@@ -32,7 +33,7 @@ class Applying(NamedTuple):
             case _:
                 raise StageError(f"{self.path}: expected apiVersion, kind and metadata, and the template wrote {obj!r:.100}")
         if resource.namespaced:
-            metadata["namespace"] = metadata.get("namespace") or subject.object["metadata"].get("namespace", "")
+            metadata["namespace"] = metadata.get("namespace") or namespace_of(subject.object)
         namespace, name = metadata["namespace"] if resource.namespaced else "", metadata.get("name", "")
         if not isinstance(name, str) or not isinstance(namespace, str):
             raise StageError(f"{self.path}: expected a name and a namespace that are strings: write them with Quote")

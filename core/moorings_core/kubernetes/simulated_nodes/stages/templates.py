@@ -17,7 +17,7 @@ from moorings_core.kubernetes.simulated_nodes.addresses import NodeAddresses
 from moorings_core.kubernetes.simulated_nodes.clock import stamp
 from moorings_core.kubernetes.simulated_nodes.errors import StageError
 from moorings_core.kubernetes.simulated_nodes.node_objects import CONDITIONS, VERSION
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from .fields import Fields
 
@@ -74,7 +74,7 @@ COMMON: Functions = {name: function for name, function in sprig.text_func_map().
 }
 ON_NODES: Functions = {**COMMON, "NodeIP": lambda: _node_ips()[0]}
 FUNCTIONS: dict[str, Functions] = {
-    "Node": {**ON_NODES, "NodeName": lambda: _subject.get().object["metadata"]["name"], "NodePort": lambda: 0},
+    "Node": {**ON_NODES, "NodeName": lambda: name_of(_subject.get().object), "NodePort": lambda: 0},
     "Pod": {
         **ON_NODES,
         "NodeIPWith": lambda *_: _node_ips()[0],

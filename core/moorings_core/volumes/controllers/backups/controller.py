@@ -12,7 +12,7 @@ from moorings_core.kubernetes.controllers.framework import Intent, Result, View,
 from moorings_core.kubernetes.controllers.volumes.attachdetach import claim_keys
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
-from moorings_core.ports.objects import Key, Object, Resource, is_deleting, name_of
+from moorings_core.ports.objects import Key, Object, Resource, is_deleting, labels_of, name_of, status_of
 from moorings_core.ports.simulation import SIMULATED
 from moorings_core.volumes.controllers.mover_objects import BY_CLAIM, BY_MOVE, made_by, mover_pod
 from moorings_core.volumes.controllers.moves import placement
@@ -95,7 +95,7 @@ def _begin(state: TaskState) -> Result:
         return state.fail("RepositoryNotFound", missing) if age > SILENT_SECONDS else state.wait(missing)
     unfinished = state.view.by_index(state.resource, UNFINISHED, "/".join(repository_key(state.task)))
     # A new repository is created by one backup alone: two `restic init` at once would leave keys that don't match.
-    is_new = state.resource == VOLUME_BACKUPS and not (state.repository.get("status") or {}).get("id")
+    is_new = state.resource == VOLUME_BACKUPS and not status_of(state.repository).get("id")
     limit = PARALLEL_TASKS * max(len(state.view.caches[NODES]), 1) if state.resource == VOLUME_RESTORES else PARALLEL_TASKS
     if len({set_key(task) for task in unfinished if not wakeups.is_pending(task)}) >= (1 if is_new else limit):
         return state.update(phase=PENDING, reason="Queued", message="waiting for other tasks of the repository")
@@ -117,7 +117,7 @@ def _created(state: TaskState) -> str:
 
 def _begin_request(state: TaskState) -> Result:
     ready = [node for node in state.view.all(NODES) if conditions.is_true(node, "Ready")]
-    names = [name_of(node) for node in ready if SIMULATED not in (node["metadata"].get("labels") or {})]
+    names = [name_of(node) for node in ready if SIMULATED not in labels_of(node)]
     if wanted := state.spec.get("nodeName"):
         return state.prepare(wanted) if wanted in names else state.fail("NodeLost", f"no Ready node is named {wanted}")
     return state.prepare(state.best_node(names)) if names else state.fail("NodeLost", "no node is Ready")
@@ -156,7 +156,7 @@ def _run(state: TaskState) -> Result:
 def _note_on_repository(state: TaskState) -> list[Intent]:
     """Return the write that records the first use of a repository."""
     repository = state.repository
-    if repository is None or not state.report.get("repositoryID") or (repository.get("status") or {}).get("id"):
+    if repository is None or not state.report.get("repositoryID") or status_of(repository).get("id"):
         return []
     return [
         patch(BACKUP_REPOSITORIES, repository, {"status": {"id": state.report["repositoryID"], "node": state.status["node"]}}, "status")
@@ -185,7 +185,7 @@ def _is_node_gone(state: TaskState) -> bool:
     node = state.view.get(NODES, state.status["node"])
     if node is None:
         return True
-    ready: Object = next((each for each in (node.get("status") or {}).get("conditions") or () if each["type"] == "Ready"), {})
+    ready: Object = next((each for each in status_of(node).get("conditions") or () if each["type"] == "Ready"), {})
     return ready.get("status") != "True" and timestamps.since(ready.get("lastTransitionTime"), state.now) > SILENT_SECONDS
 
 

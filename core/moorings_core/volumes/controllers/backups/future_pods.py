@@ -12,7 +12,7 @@ from moorings_core.base.scheme.selectors import from_label_selector
 from moorings_core.client import resources
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_RESTORES
 from moorings_core.kubernetes.controllers.pods import is_active, node_of
-from moorings_core.ports.objects import Object, Resource, labels_of, name_of
+from moorings_core.ports.objects import Object, Resource, labels_of, name_of, status_of
 from moorings_core.volumes.backup_sets import claims_of_pod
 from moorings_core.volumes.controllers.moves.placement import takes
 from moorings_core.volumes.volume_backups import is_finished
@@ -38,7 +38,7 @@ class FuturePods:
         self._pods = pods or [pod for pod in self._from_templates() if state.claim_name in claims_of_pod(pod)]
         self._running = [pod for pod in self._all(PODS) if node_of(pod) and is_active(pod) and not is_mover(pod)]
         unfinished = [task for task in self._all(VOLUME_RESTORES) if not is_finished(task)]
-        self._restoring = {task["spec"]["claimName"]: (task.get("status") or {}).get("node") for task in unfinished}
+        self._restoring = {task["spec"]["claimName"]: status_of(task).get("node") for task in unfinished}
         self._other_places = [self._place_of(name) for pod in self._pods for name in claims(pod)]
         self._repulsions = [self._repulsion(pod, *term) for pod in self._pods for term in _terms(pod["spec"])]
 

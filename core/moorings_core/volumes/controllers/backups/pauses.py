@@ -8,7 +8,7 @@ from moorings_core.client.resources import PODS, VOLUME_BACKUPS
 from moorings_core.kubernetes.controllers.framework import Intent, View
 from moorings_core.ports.client import Patch
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Key, Object, key_of, name_of, uid_of
+from moorings_core.ports.objects import Key, Object, key_of, name_of, status_of, uid_of
 from moorings_core.volumes.controllers.moves.state import patch
 from moorings_core.volumes.pod_pauses import PAUSE, RENEW_SECONDS, RESUME, PauseRequest, answer_of, request_of
 from moorings_core.volumes.volume_backups import is_finished
@@ -60,7 +60,7 @@ def withdraw(key: Key, task: Object | None, view: View) -> Sequence[Intent]:
 
 def _token(task: Object) -> str:
     """Return what identifies the current pause of a backup, or "" if it has none."""
-    capture = (task.get("status") or {}).get("capture") or {}
+    capture = status_of(task).get("capture") or {}
     if is_finished(task) or not capture.get("pauses") or capture["step"] not in PAUSED_STEPS:
         return ""
     return f"{uid_of(task)}.{capture.get('round', 1)}"

@@ -7,7 +7,7 @@ from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_
 from moorings_core.kubernetes.controllers import timestamps, writes
 from moorings_core.kubernetes.controllers.framework import Result
 from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import SELECTED_NODE
-from moorings_core.ports.objects import Object, annotation_of, is_deleting, name_of, uid_of
+from moorings_core.ports.objects import Object, annotation_of, is_deleting, name_of, owner_references_of, status_of, uid_of
 from moorings_core.volumes.controllers.mover_objects import create_held_claim
 from moorings_core.volumes.controllers.moves.preflight import Refused
 from moorings_core.volumes.controllers.moves.state import patch
@@ -69,10 +69,10 @@ def _take_claim(state: TaskState) -> Result:
 def _await_volume(state: TaskState, claim: Object) -> Result:
     events = f"`kubectl -n {state.namespace} events --for pvc/{name_of(claim)}`"
     volume = state.view.get(PERSISTENT_VOLUMES, claim["spec"].get("volumeName") or "")
-    if volume is not None and (claim.get("status") or {}).get("phase") == "Bound":
+    if volume is not None and status_of(claim).get("phase") == "Bound":
         if volume["metadata"]["creationTimestamp"] < claim["metadata"]["creationTimestamp"]:
             return state.fail("ClaimExists", f"the claim was bound to the existing volume {name_of(volume)}, which is left untouched")
-        return state.run(claimUID=claim["metadata"]["uid"], volume=name_of(volume))
+        return state.run(claimUID=uid_of(claim), volume=name_of(volume))
     if not annotation_of(claim, SELECTED_NODE):  # how provisioners give a claim back
         return state.fail("NoVolume", f"the driver has refused the volume on {state.status['node']}: see {events}")
     return state.wait(f"waiting for the new volume: {events}")
@@ -97,7 +97,7 @@ def finish(state: TaskState) -> Result:
     if state.movers:
         return state.do(writes.delete(PODS, pod) for pod in state.movers if not is_deleting(pod))
     if (claim := state.own_claim(state.spec["claimName"])) is not None:
-        owners = [owner for owner in claim["metadata"].get("ownerReferences") or () if owner["uid"] != state.uid]
+        owners = [owner for owner in owner_references_of(claim) if owner["uid"] != state.uid]
         release = {"annotations": {HOLD: None}, "labels": {MOVE: None}, "ownerReferences": owners or None}
         return state.do([patch(PERSISTENT_VOLUME_CLAIMS, claim, {"metadata": release})])
     if state.claim is not None and filler_of(state.claim) == state.uid:

@@ -13,7 +13,7 @@ from moorings_core.kubernetes.controllers.cron_schedule import Schedule
 from moorings_core.kubernetes.controllers.framework import Intent, PendingEvent, Result, View, Watch, WorkKey
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
-from moorings_core.ports.objects import Object, Resource, is_deleting, key_of, uid_of
+from moorings_core.ports.objects import Object, Resource, is_deleting, key_of, name_of, namespace_of, resource_version_of, status_of, uid_of
 from moorings_core.volumes import backup_sets
 from moorings_core.volumes.volume_backups import COMPLETED, is_finished
 
@@ -56,8 +56,8 @@ class BackupScheduleController:
         schedule = view.get(BACKUP_SCHEDULES, key[1], key[0])
         if schedule is None or is_deleting(schedule):
             return Result()
-        backups = view.by_index(VOLUME_BACKUPS, OF_SCHEDULE, schedule["metadata"]["uid"])
-        status = _with_history(schedule.get("status") or {}, backups)
+        backups = view.by_index(VOLUME_BACKUPS, OF_SCHEDULE, uid_of(schedule))
+        status = _with_history(status_of(schedule), backups)
         if schedule["spec"].get("suspend"):
             return Result(writes.status(BACKUP_SCHEDULES, schedule, status))
         times = _times(schedule)
@@ -67,7 +67,7 @@ class BackupScheduleController:
         events = list(start.events)
         if deadline is not None and deadline <= now:
             status["overdueSince"] = timestamps.stamp(deadline)
-            if status["overdueSince"] != (schedule.get("status") or {}).get("overdueSince"):
+            if status["overdueSince"] != status_of(schedule).get("overdueSince"):
                 events.append(PendingEvent(schedule, "Warning", "BackupOverdue", overdue_message(schedule, backups)))
         waits = [(time - now).total_seconds() for time in (times.after(now), deadline) if time is not None and time > now]
         waits += [start.requeue_after] if start.requeue_after else []
@@ -76,15 +76,15 @@ class BackupScheduleController:
 
 def overdue_time(schedule: Object) -> datetime | None:
     """Return from when a schedule is overdue unless another backup succeeds; None if it is suspended."""
-    last = timestamps.parse((schedule.get("status") or {}).get("lastSuccessTime") or schedule["metadata"]["creationTimestamp"])
+    last = timestamps.parse(status_of(schedule).get("lastSuccessTime") or schedule["metadata"]["creationTimestamp"])
     due = None if last is None or schedule["spec"].get("suspend") else _times(schedule).after(last)
     return None if due is None else due + timedelta(seconds=schedule["spec"].get("overdueSeconds", OVERDUE_SECONDS))
 
 
 def overdue_message(schedule: Object, backups: Sequence[Object]) -> str:
     """Return since when a schedule has had no success, and what its newest backup says."""
-    last = (schedule.get("status") or {}).get("lastSuccessTime")
-    newest = (max(backups, key=timestamps.created).get("status") or {}) if backups else {}
+    last = status_of(schedule).get("lastSuccessTime")
+    newest = status_of(max(backups, key=timestamps.created)) if backups else {}
     cause = f"; the newest is {newest.get('phase', 'Pending')}: {newest.get('message') or 'no message'}" if backups else ""
     return f"it has not backed up {backup_sets.subject_of(schedule['spec'])} {f'since {last}' if last else 'yet'}{cause}"
 
@@ -92,7 +92,7 @@ def overdue_message(schedule: Object, backups: Sequence[Object]) -> str:
 def backup_spec(schedule: Object) -> Object:
     """Return the spec of a schedule's VolumeBackups."""
     copied = {field: schedule["spec"][field] for field in COPIED_FIELDS if field in schedule["spec"]}
-    return copied | {"schedule": {"name": schedule["metadata"]["name"], "uid": schedule["metadata"]["uid"]}}
+    return copied | {"schedule": {"name": name_of(schedule), "uid": uid_of(schedule)}}
 
 
 def _times(schedule: Object) -> Schedule:
@@ -101,7 +101,7 @@ def _times(schedule: Object) -> Schedule:
 
 def _with_history(status: Object, backups: Sequence[Object]) -> Object:
     """The times come from the backups themselves, so a backup whose creation was refused is still due."""
-    successes = [each["status"]["completionTime"] for each in backups if (each.get("status") or {}).get("phase") == COMPLETED]
+    successes = [each["status"]["completionTime"] for each in backups if status_of(each).get("phase") == COMPLETED]
     starts = [each["metadata"]["creationTimestamp"] for each in backups]
     times = {"lastSuccessTime": successes, "lastScheduleTime": starts}
     return {field: newest for field, values in times.items() if (newest := max([status.get(field, ""), *values]))}
@@ -121,7 +121,7 @@ def _start(schedule: Object, due: datetime, view: View) -> Result:
         if problem := backup_sets.size_problem(claims):
             return Result(events=[PendingEvent(schedule, "Warning", "FailedCreate", problem)], requeue_after=NO_CLAIMS_SECONDS)
         # The version keeps the IDs of a cluster apart from those of its restored copy.
-        seed = f"{uid_of(schedule)} {schedule['metadata']['resourceVersion']} {due}"
+        seed = f"{uid_of(schedule)} {resource_version_of(schedule)} {due}"
         set_id = hashlib.sha256(seed.encode()).hexdigest()[: backup_sets.SET_ID_DIGITS]
         backups = backup_sets.members(set_id, claims, metadata, backup_spec(schedule), is_whole=bool(spec.get("allClaims")))
     refused = PendingEvent(schedule, "Warning", "FailedCreate", "the VolumeBackup was refused: {error}")
@@ -143,4 +143,4 @@ def _schedule_uid(backup: Object) -> Iterable[str]:
 
 def _of_backup(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     backup = new or old or {}
-    return [(backup["metadata"]["namespace"], backup["spec"]["schedule"]["name"])] if "schedule" in backup["spec"] else []
+    return [(namespace_of(backup), backup["spec"]["schedule"]["name"])] if "schedule" in backup["spec"] else []

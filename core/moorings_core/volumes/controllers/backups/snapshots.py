@@ -18,7 +18,17 @@ from moorings_core.kubernetes.controllers.framework import Intent, View
 from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import SELECTED_NODE
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
-from moorings_core.ports.objects import Object, Resource, annotation_of, is_deleting, labels_of, name_of, uid_of
+from moorings_core.ports.objects import (
+    Object,
+    Resource,
+    annotation_of,
+    is_deleting,
+    labels_of,
+    name_of,
+    owner_references_of,
+    status_of,
+    uid_of,
+)
 from moorings_core.volumes.controllers.mover_objects import BY_MOVE, create_held_claim
 from moorings_core.volumes.controllers.moves.state import patch
 
@@ -160,7 +170,7 @@ def _snapshot_of(backups: BackupSet, member: TaskState) -> Object | None:
     if found is None or not backups.capture["groupClass"]:
         return found
     for snapshot in member.view.within(VOLUME_SNAPSHOTS, member.namespace):
-        owners = [owner["uid"] for owner in snapshot["metadata"].get("ownerReferences") or ()]
+        owners = [owner["uid"] for owner in owner_references_of(snapshot)]
         if uid_of(found) in owners and snapshot["spec"]["source"].get("persistentVolumeClaimName") == member.claim_name:
             return snapshot
     return None
@@ -177,4 +187,4 @@ def _own(state: TaskState, resource: Resource) -> list[Object]:
 
 
 def _status(snapshot: Object | None) -> Object:
-    return (snapshot or {}).get("status") or {}
+    return status_of(snapshot or {})

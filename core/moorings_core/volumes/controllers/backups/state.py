@@ -11,7 +11,7 @@ from moorings_core.base.component_helpers.volume_marks import awaits_data, move_
 from moorings_core.client.resources import BACKUP_REPOSITORIES, BACKUP_TASKS, NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
 from moorings_core.kubernetes.controllers import pods, timestamps, writes
 from moorings_core.kubernetes.controllers.framework import Intent, PendingEvent, Result, View
-from moorings_core.ports.objects import Object, Resource, is_deleting
+from moorings_core.ports.objects import Object, Resource, is_deleting, name_of, namespace_of, spec_of, status_of, uid_of
 from moorings_core.volumes.controllers.mover_objects import BY_CLAIM, BY_MOVE, own_metadata
 from moorings_core.volumes.controllers.moves.state import patch, users_of
 from moorings_core.volumes.volume_backups import COMPLETED, FAILED, PENDING, PREPARING, RUNNING, repository_key
@@ -31,7 +31,7 @@ NEW_FIELDS = {
 
 def is_bound(claim: Object | None) -> bool:
     """Whether a claim exists and has its volume."""
-    return claim is not None and (claim.get("status") or {}).get("phase") == "Bound"
+    return claim is not None and status_of(claim).get("phase") == "Bound"
 
 
 @dataclass(frozen=True)
@@ -48,11 +48,11 @@ class TaskState:
 
     @property
     def spec(self) -> Object:
-        return self.task.get("spec") or {}
+        return spec_of(self.task)
 
     @property
     def status(self) -> Object:
-        return self.task.get("status") or {}
+        return status_of(self.task)
 
     @property
     def phase(self) -> str:
@@ -65,11 +65,11 @@ class TaskState:
 
     @property
     def namespace(self) -> str:
-        return str(self.task["metadata"]["namespace"])
+        return namespace_of(self.task)
 
     @property
     def uid(self) -> str:
-        return str(self.task["metadata"]["uid"])
+        return uid_of(self.task)
 
     @property
     def repository(self) -> Object | None:
@@ -80,7 +80,7 @@ class TaskState:
     def claim(self) -> Object | None:
         """The claim that the spec names; None if it is gone, or another one has its name."""
         claim = self.view.get(PERSISTENT_VOLUME_CLAIMS, self.spec.get("claimName", ""), self.namespace)
-        return claim if claim is not None and self.status.get("claimUID") in (None, claim["metadata"]["uid"]) else None
+        return claim if claim is not None and self.status.get("claimUID") in (None, uid_of(claim)) else None
 
     @property
     def claim_name(self) -> str:
@@ -117,12 +117,12 @@ class TaskState:
 
     def has_old_agent(self, node: str) -> bool:
         """Whether a node's agent is of a release before 0.4."""
-        status = (self.view.get(NODES, node) or {}).get("status") or {}
+        status = status_of(self.view.get(NODES, node) or {})
         return bool(OLD_AGENT.search((status.get("nodeInfo") or {}).get("kubeletVersion", "")))
 
     def best_node(self, nodes: Iterable[str]) -> str:
         """Return the node that has opened the repository first, if it is among some. Nodes with a current agent go before it."""
-        usual = ((self.repository or {}).get("status") or {}).get("node")
+        usual = status_of(self.repository or {}).get("node")
         return min(nodes, key=lambda node: (self.has_old_agent(node), node != usual, node))
 
     def name_of(self, part: str) -> str:
@@ -174,7 +174,7 @@ class TaskState:
 
     def _note_damage(self) -> list[Intent]:
         repository, count = self.repository, self.report.get("damaged")
-        if repository is None or count in (None, (repository.get("status") or {}).get("damaged", 0)):
+        if repository is None or count in (None, status_of(repository).get("damaged", 0)):
             return []
         return [patch(BACKUP_REPOSITORIES, repository, {"status": {"damaged": count}}, "status")]
 
@@ -189,5 +189,5 @@ class TaskState:
         return Result([*intents, *message], requeue_after=POLL_SECONDS)
 
     def _event(self, reason: str, message: str, *, is_warning: bool) -> PendingEvent:
-        text = f"{self.task['kind']} {self.task['metadata']['name']}: {message}"[:1000]
+        text = f"{self.task['kind']} {name_of(self.task)}: {message}"[:1000]
         return PendingEvent(self.claim or self.task, "Warning" if is_warning else "Normal", reason, text)

@@ -9,7 +9,7 @@ from moorings_core.client import resources
 from moorings_core.client.resources import BACKUP_TASKS, VOLUME_BACKUPS, VOLUME_RESTORES
 from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.framework import View, WorkKey
-from moorings_core.ports.objects import Key, Object, Resource, is_deleting, key_of
+from moorings_core.ports.objects import Key, Object, Resource, is_deleting, key_of, status_of
 from moorings_core.volumes.pod_pauses import request_of
 from moorings_core.volumes.volume_backups import PENDING, is_finished, repository_key, task_owner
 
@@ -22,13 +22,13 @@ CLAIM = resources.PERSISTENT_VOLUME_CLAIMS.kind
 
 def is_about_to_begin(task: Object) -> bool:
     """Tasks are reconciled in batches, so one may not see yet that another has begun."""
-    status = task.get("status") or {}
+    status = status_of(task)
     return is_pending(task) and not is_deleting(task) and (not status.get("message") or status.get("reason") == "Queued")
 
 
 def is_pending(task: Object) -> bool:
     """Whether a task has not begun."""
-    return bool((task.get("status") or {}).get("phase", PENDING) == PENDING)
+    return bool(status_of(task).get("phase", PENDING) == PENDING)
 
 
 def turn(task: Object) -> tuple[str, Key]:
@@ -75,7 +75,7 @@ def of_task(view: View, old: Object | None, new: Object | None) -> Iterable[Work
 
 def _milestones(task: Object | None) -> object:
     """Return what the other backups of a set wait for."""
-    status = (task or {}).get("status") or {}
+    status = status_of(task or {})
     report = status.get("mover") or {}
     return (
         task is None,

@@ -12,7 +12,7 @@ from moorings_core.base.scheme.selectors import from_label_selector
 from moorings_core.client.resources import POD_DISRUPTION_BUDGETS
 from moorings_core.kubernetes.controllers import pods, timestamps, writes
 from moorings_core.kubernetes.controllers.framework import Intent, View
-from moorings_core.ports.objects import Object, is_deleting, key_of, labels_of, name_of
+from moorings_core.ports.objects import Object, is_deleting, key_of, labels_of, name_of, status_of
 
 from . import groups
 from .state import MoveState
@@ -30,12 +30,12 @@ def required_label(budget: Object) -> Iterable[str]:
 def obstacle(view: View, users: Sequence[Object]) -> str:
     """Return which budget does not let pods be held now, or ""."""
     for budget, names in _selecting(view, users):
-        status = budget.get("status") or {}
+        status = status_of(budget)
         needed = len(names - _disrupted(budget).keys())
         is_current = status.get("observedGeneration", 0) >= budget["metadata"].get("generation", 0)
         if needed and (not is_current or status.get("disruptionsAllowed", 0) < needed):
             healthy = f"it needs {status.get('desiredHealthy', 0)} healthy pods and has {status.get('currentHealthy', 0)}"
-            return f"waits for PodDisruptionBudget {budget['metadata']['name']}: {healthy}"
+            return f"waits for PodDisruptionBudget {name_of(budget)}: {healthy}"
     return ""
 
 
@@ -54,7 +54,7 @@ def take(state: MoveState, users: Sequence[Object]) -> list[Intent]:
 
 def give_back(state: MoveState) -> list[Intent]:
     """Let the pods count by their readiness again, unless another move of the group still holds them."""
-    intents, names = [], {pod["metadata"]["name"] for pod in state.users if not is_deleting(pod)}
+    intents, names = [], {name_of(pod) for pod in state.users if not is_deleting(pod)}
     names -= {name_of(pod) for partner in groups.partners(state) if partner.hold for pod in partner.users}
     for budget in state.view.within(POD_DISRUPTION_BUDGETS, state.namespace):
         if names & _disrupted(budget).keys():
@@ -76,4 +76,4 @@ def _selecting(view: View, users: Sequence[Object]) -> Iterator[tuple[Object, se
 
 
 def _disrupted(budget: Object) -> dict[str, str]:
-    return dict((budget.get("status") or {}).get("disruptedPods") or {})
+    return dict(status_of(budget).get("disruptedPods") or {})

@@ -9,7 +9,7 @@ from moorings_core.base.component_helpers.volume_matching import size
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
 from moorings_core.kubernetes.controllers import timestamps, writes
 from moorings_core.kubernetes.controllers.framework import Intent
-from moorings_core.ports.objects import Object, annotation_of, is_deleting
+from moorings_core.ports.objects import Object, annotation_of, is_deleting, labels_of
 from moorings_core.volumes.volume_moves import FORMER_OF, INCOMPLETE, KEEP_UNTIL, MOVED_AT, POLICY, READ_ON, RETURNED, SWAP, is_former
 
 from .objects import SNAPSHOT
@@ -47,7 +47,7 @@ def settle_switched(state: MoveState) -> list[Intent]:
     # With the policy Delete a volume that is still marked as Released would be deleted.
     if target is not None and role_of(target) == INCOMING and (claim is None or target["status"].get("phase") == "Bound"):
         policy = "Retain" if source is not None and annotation_of(source, POLICY) == "Retain" else annotation_of(target, POLICY)
-        is_chosen = state.spec.get("volumeName") and SWAP not in (state.move["metadata"].get("labels") or {})
+        is_chosen = state.spec.get("volumeName") and SWAP not in labels_of(state.move)
         metadata = UNMARKED | {"annotations": UNMARKED["annotations"] | ({RETURNED: "true"} if is_chosen else {})}
         intents.append(patch(PERSISTENT_VOLUMES, target, {"metadata": metadata, "spec": {"persistentVolumeReclaimPolicy": policy}}))
     if target is not None and claim is not None and size(_capacity(claim["status"])) != size(_capacity(target["spec"])):

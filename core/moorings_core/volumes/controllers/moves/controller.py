@@ -15,7 +15,7 @@ from moorings_core.kubernetes.controllers.controller_ref import controller_of
 from moorings_core.kubernetes.controllers.framework import LiveRead, Result, View, Watch, WorkKey
 from moorings_core.kubernetes.controllers.volumes.attachdetach import claim_keys
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Object, Resource, is_deleting, key_of
+from moorings_core.ports.objects import Object, Resource, finalizers_of, is_deleting, key_of, namespace_of, status_of
 from moorings_core.volumes import volume_moves as moves
 from moorings_core.volumes.controllers.mover_objects import BY_CLAIM, BY_MOVE, made_by
 from moorings_core.volumes.volume_moves import phase_of
@@ -114,7 +114,7 @@ def _has_unscheduled_pod(state: MoveState) -> bool:
 
 def _undo(state: MoveState) -> Result:
     """The annotation goes first: once it has, no write that switches the claim can succeed any more."""
-    if FINALIZER not in (state.move["metadata"].get("finalizers") or ()):
+    if FINALIZER not in finalizers_of(state.move):
         return Result()
     if phase_of(state.move) == moves.PENDING:
         return _finish(state)
@@ -154,7 +154,7 @@ def _is_adopted(view: View) -> bool:
 
 
 def _moved_claim(move: Object) -> Iterable[str]:
-    return () if is_over(move) else (f"{move['metadata']['namespace']}/{move['spec']['claimName']}",)
+    return () if is_over(move) else (f"{namespace_of(move)}/{move['spec']['claimName']}",)
 
 
 def _after(move: Object) -> Iterable[str]:
@@ -177,12 +177,12 @@ def _of_move(view: View, old: Object | None, new: Object | None) -> Iterable[Wor
 
 def _step_of(move: Object | None) -> tuple[str, str] | None:
     """A copier's reports of its progress wake no partner."""
-    return None if move is None else (phase_of(move), (move.get("status") or {}).get("message", ""))
+    return None if move is None else (phase_of(move), status_of(move).get("message", ""))
 
 
 def _moves_of(view: View, obj: Object, claims: Iterable[str]) -> Iterable[WorkKey]:
     if move_of(obj) and (owner := controller_of(obj)) is not None:
-        yield obj["metadata"]["namespace"], owner["name"]
+        yield namespace_of(obj), owner["name"]
     if _is_adopted(view) and len(view.caches[VOLUME_MOVES]):
         yield from (key_of(move) for claim in claims for move in view.by_index(VOLUME_MOVES, OF_CLAIM, claim))
 
@@ -193,7 +193,7 @@ def _of_claim(view: View, old: Object | None, new: Object | None) -> Iterable[Wo
 
 
 def _of_pod(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-    if not _is_adopted(view) or not view.count(VOLUME_MOVES, "namespace", (new or old or {})["metadata"]["namespace"]):
+    if not _is_adopted(view) or not view.count(VOLUME_MOVES, "namespace", namespace_of(new or old or {})):
         return ()
     return _moves_of(view, new or old or {}, (claim for pod in (old, new) if pod is not None for claim in claim_keys(pod)))
 

@@ -9,7 +9,7 @@ from moorings_core.client.resources import PERSISTENT_VOLUMES, VOLUME_MOVES
 from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.framework import Intent, LiveRead, Result, View, Watch, WorkKey
 from moorings_core.ports.client import ObjectList, Patch
-from moorings_core.ports.objects import Object, annotation_of
+from moorings_core.ports.objects import Object, annotation_of, name_of
 from moorings_core.volumes.volume_moves import KEEP_UNTIL, forgetting, is_former
 
 from .start import uses_volume
@@ -44,4 +44,4 @@ class FormerVolumeController:
 
 def _kept_for_a_time(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     if new is not None and annotation_of(new, KEEP_UNTIL):
-        yield "", new["metadata"]["name"]
+        yield "", name_of(new)

@@ -13,7 +13,7 @@ from moorings_core.kubernetes.controllers import pods
 from moorings_core.kubernetes.controllers.framework import Intent, LiveRead, Result
 from moorings_core.ports.client import ObjectList
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Object, is_deleting, uid_of
+from moorings_core.ports.objects import Object, is_deleting, name_of, uid_of
 from moorings_core.volumes.volume_moves import COPYING, HOLDING, SWITCHING, phase_of
 
 from . import budgets, groups
@@ -106,7 +106,7 @@ def _begin_hold(state: MoveState, target: Object) -> Result:
     ready = max(_count_ready(users), state.status.get("readyPods", 0))
     if state.spec.get("discardChanges") and not users:
         return state.update(phase=SWITCHING, message="", readyPods=0)
-    names = ", ".join(pod["metadata"]["name"] for pod in users[:5])
+    names = ", ".join(name_of(pod) for pod in users[:5])
     said = f"holds {names} for the final comparison" if users else "makes the final comparison"
     return state.update(phase=HOLDING, message=said, readyPods=ready, session=state.side("sender").get("session"))
 
@@ -166,7 +166,7 @@ def _not_holdable(state: MoveState, users: Sequence[Object], target: Object) -> 
         return f"waits: {refusal}"
     for pod in users:
         if must_end_first(pod) or pod["spec"]["nodeName"] != node:
-            return f"waits for pod {pod['metadata']['name']} to end: its containers would not be restarted"
+            return f"waits for pod {name_of(pod)} to end: its containers would not be restarted"
     return budgets.obstacle(state.view, users)
 
 

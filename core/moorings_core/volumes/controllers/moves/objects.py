@@ -10,7 +10,7 @@ from moorings_core.kubernetes.controllers import writes
 from moorings_core.kubernetes.controllers.framework import Intent
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, status_of
 from moorings_core.volumes.controllers.mover_objects import create_held_claim, mover_pod, own_metadata
 
 from .state import NEW, MoveState
@@ -42,8 +42,8 @@ def sides(state: MoveState, source_node: str) -> Object:
 def sync_movers(state: MoveState) -> list[Intent]:
     """Create and delete mover pods: one on each of the two nodes, or one where that is the same."""
     wanted = _wanted(state)
-    present = {pod["metadata"]["name"]: pod for pod in state.movers}
-    unwanted = [pod for name, pod in present.items() if name not in wanted or (pod.get("status") or {}).get("phase") == "Failed"]
+    present = {name_of(pod): pod for pod in state.movers}
+    unwanted = [pod for name, pod in present.items() if name not in wanted or status_of(pod).get("phase") == "Failed"]
     missing = [Intent(Create(PODS, pod), ignored_errors=(AlreadyExists,)) for name, pod in wanted.items() if name not in present]
     return [*(writes.delete(PODS, pod) for pod in unwanted if "deletionTimestamp" not in pod["metadata"]), *missing]
 

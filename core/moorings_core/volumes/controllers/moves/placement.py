@@ -26,7 +26,7 @@ from moorings_core.client.resources import (
 )
 from moorings_core.kubernetes.controllers import conditions
 from moorings_core.kubernetes.controllers.framework import View
-from moorings_core.ports.objects import Object, annotation_of, labels_of, name_of
+from moorings_core.ports.objects import Object, annotation_of, labels_of, name_of, namespace_of
 from moorings_core.volumes.volume_moves import READ_ON
 
 from .preflight import Refused, Wanted, check_access_modes, check_pods, driver_of, is_ephemeral, source_of, wanted_volume
@@ -88,7 +88,7 @@ def check_relocation(users: Sequence[Object], moved_claim: str, node: Object, vi
         raise Refused(f"node {name_of(node)} would not take the claim's pods: see their nodeSelector and its taints")
     for pod in users:
         for name in sorted(set(claims(pod)) - {moved_claim}):
-            claim = view.get(PERSISTENT_VOLUME_CLAIMS, name, pod["metadata"]["namespace"])
+            claim = view.get(PERSISTENT_VOLUME_CLAIMS, name, namespace_of(pod))
             volume = view.get(PERSISTENT_VOLUMES, claim["spec"].get("volumeName") or "") if claim and not is_ephemeral(claim) else None
             if volume is not None and (is_node_path(volume) or not reaches(node, volume)):
                 raise Refused(

@@ -13,7 +13,7 @@ from moorings_core.kubernetes.controllers.controller_ref import controller_of
 from moorings_core.kubernetes.controllers.framework import View
 from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import NO_PROVISIONER
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.objects import Object, annotation_of
+from moorings_core.ports.objects import Object, annotation_of, name_of, namespace_of, status_of, uid_of
 from moorings_core.volumes.volume_moves import INCOMPLETE, is_former
 
 
@@ -40,7 +40,7 @@ def source_of(claim: Object | None, name: str, view: View) -> Object:
     if claim is None or "deletionTimestamp" in claim["metadata"]:
         raise Refused(f"claim {name} does not exist, or is being deleted: `kubectl get pvc -A` lists the claims")
     volume = view.get(PERSISTENT_VOLUMES, claim["spec"].get("volumeName") or "")
-    if volume is None or (claim.get("status") or {}).get("phase") != "Bound":
+    if volume is None or status_of(claim).get("phase") != "Bound":
         raise Refused(f"claim {name} is not bound, so it has no data to move: `{kubectl('describe pvc', claim)}` says why")
     if is_ephemeral(claim):
         raise Refused(
@@ -68,7 +68,7 @@ def wanted_volume(spec: Object, claim: Object, source: Object, view: View) -> Wa
     name = spec.get("storageClassName") or class_of(source)
     storage_class = view.get(STORAGE_CLASSES, name)
     if storage_class is None or storage_class["provisioner"] == NO_PROVISIONER:
-        known = ", ".join(sorted(each["metadata"]["name"] for each in view.all(STORAGE_CLASSES) if each["provisioner"] != NO_PROVISIONER))
+        known = ", ".join(sorted(name_of(each) for each in view.all(STORAGE_CLASSES) if each["provisioner"] != NO_PROVISIONER))
         raise Refused(f"there is no StorageClass {name!r} with a provisioner: choose one of {known or 'none'} with --class")
     least = least_size(claim, source)
     if size(spec.get("size") or least) < size(least):
@@ -92,7 +92,7 @@ def check_pods(users: Sequence[Object], *, force: bool, relocates: bool) -> None
             "pods on at most one node use it: `kubectl scale --replicas=1` their workload first"
         )
     for pod in users:
-        name = pod["metadata"]["name"]
+        name = name_of(pod)
         if controller_of(pod) is None and relocates:
             raise Refused(f"pod {name} has no owner that would recreate it on the new volume's node: `{kubectl('delete pod', pod)}` first")
         if controller_of(pod) is None and not force:
@@ -130,16 +130,14 @@ def driver_of(volume: Object) -> str:
 
 def kubectl(verb: str, obj: Object) -> str:
     """Return a command about an object."""
-    return f"kubectl -n {obj['metadata']['namespace']} {verb} {obj['metadata']['name']}"
+    return f"kubectl -n {namespace_of(obj)} {verb} {name_of(obj)}"
 
 
 def _former(spec: Object, claim: Object, view: View) -> Wanted:
     name = spec["volumeName"]
     volume = view.get(PERSISTENT_VOLUMES, name)
-    if volume is None or not is_former(volume) or volume["spec"]["claimRef"]["uid"] != claim["metadata"]["uid"]:
-        raise Refused(
-            f"{name} is not a former volume of claim {claim['metadata']['name']}: `moorings volume moves` lists those that are kept"
-        )
+    if volume is None or not is_former(volume) or volume["spec"]["claimRef"]["uid"] != uid_of(claim):
+        raise Refused(f"{name} is not a former volume of claim {name_of(claim)}: `moorings volume moves` lists those that are kept")
     capacity = str(volume["spec"]["capacity"]["storage"])
     if size(capacity) < size(requested(claim)):
         raise Refused(

@@ -14,7 +14,7 @@ from moorings_core.kubernetes.controllers.framework import Intent, LiveRead, Res
 from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import SELECTED_NODE
 from moorings_core.ports.client import Create, ObjectList
 from moorings_core.ports.errors import AlreadyExists, ApiError
-from moorings_core.ports.objects import Object, annotation_of
+from moorings_core.ports.objects import Object, annotation_of, name_of, status_of
 
 from . import groups
 from .objects import SNAPSHOT, create_claim, metadata
@@ -62,13 +62,13 @@ def _take(state: MoveState, kinds: list[Object]) -> Result:
     kind = min(kinds, key=lambda each: each["deletionPolicy"] != "Delete")
     if kind["deletionPolicy"] != "Delete":
         return _unused(state, "the driver's VolumeSnapshotClasses would retain it")
-    spec = {"volumeSnapshotClassName": kind["metadata"]["name"], "source": {"persistentVolumeClaimName": state.spec["claimName"]}}
+    spec = {"volumeSnapshotClassName": name_of(kind), "source": {"persistentVolumeClaimName": state.spec["claimName"]}}
     snapshot = {"apiVersion": VOLUME_SNAPSHOTS.api_version, "kind": "VolumeSnapshot", "metadata": metadata(state, SNAPSHOT), "spec": spec}
     return Result([Intent(Create(VOLUME_SNAPSHOTS, snapshot), ignored_errors=(AlreadyExists,))], requeue_after=LOOK_SECONDS)
 
 
 def _restore(state: MoveState, snapshot: Object, source: Object, storage_class: Object) -> Result:
-    status = snapshot.get("status") or {}
+    status = status_of(snapshot)
     if status.get("error"):
         return _unused(state, status["error"].get("message", "it has failed"))
     if not status and timestamps.since(snapshot["metadata"]["creationTimestamp"], state.now) > UNANSWERED_SECONDS:
@@ -76,14 +76,14 @@ def _restore(state: MoveState, snapshot: Object, source: Object, storage_class: 
     if not status.get("readyToUse"):
         return Result(state.wait(f"waits for VolumeSnapshot {state.name_of(SNAPSHOT)}").intents, requeue_after=LOOK_SECONDS)
     if storage_class.get("reclaimPolicy", "Delete") != "Delete":
-        return _unused(state, f"StorageClass {storage_class['metadata']['name']} would retain its volume")
+        return _unused(state, f"StorageClass {name_of(storage_class)} would retain its volume")
     origin = {"apiGroup": VOLUME_SNAPSHOTS.group, "kind": "VolumeSnapshot", "name": state.name_of(SNAPSHOT)}
-    spec = {"storageClassName": storage_class["metadata"]["name"], "accessModes": ["ReadWriteOnce"], "dataSource": origin}
+    spec = {"storageClassName": name_of(storage_class), "accessModes": ["ReadWriteOnce"], "dataSource": origin}
     return state.do([create_claim(state, SNAPSHOT, state.side("source")["node"], str(source["spec"]["capacity"]["storage"]), spec)])
 
 
 def _restored(state: MoveState, claim: Object) -> Result:
-    if (claim.get("status") or {}).get("phase") == "Bound":
+    if status_of(claim).get("phase") == "Bound":
         return state.update(snapshot={"volume": claim["spec"]["volumeName"]})
     if not annotation_of(claim, SELECTED_NODE):
         return _unused(state, "the driver has refused to restore it")

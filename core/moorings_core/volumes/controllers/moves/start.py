@@ -11,7 +11,7 @@ from moorings_core.kubernetes.controllers import timestamps, writes
 from moorings_core.kubernetes.controllers.controller_ref import controller_of
 from moorings_core.kubernetes.controllers.framework import Result, View
 from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import SELECTED_NODE
-from moorings_core.ports.objects import Object, annotation_of, name_of, uid_of
+from moorings_core.ports.objects import Object, annotation_of, finalizers_of, labels_of, name_of, namespace_of, status_of, uid_of
 from moorings_core.volumes.volume_moves import COMPLETED, COPYING, FAILED, INCOMPLETE, PENDING, PROVISIONING, RESUMING, is_former, phase_of
 
 from . import groups, hold, snapshot
@@ -29,18 +29,18 @@ READY_SECONDS = 60.0
 
 def is_over(move: Object) -> bool:
     """Whether a move has ended, and has nothing left to clean up."""
-    return phase_of(move) in (COMPLETED, FAILED) and FINALIZER not in (move["metadata"].get("finalizers") or ())
+    return phase_of(move) in (COMPLETED, FAILED) and FINALIZER not in finalizers_of(move)
 
 
 def workloads_of(move: Object) -> Iterable[str]:
     """Index function: the workloads for which a move has its turn, or waits for it."""
-    return () if is_over(move) else (move.get("status") or {}).get("workloads") or ()
+    return () if is_over(move) else status_of(move).get("workloads") or ()
 
 
 def pending(state: MoveState) -> Result:
     """Begin a move that can succeed, once it is its turn."""
     if (before := _predecessor(state.move, state.view)) is not None:
-        namespace = before["metadata"]["namespace"]
+        namespace = namespace_of(before)
         waiting = state.wait(f"waits for the move of {namespace}/{before['spec']['claimName']}")
         if namespace == state.namespace:
             return Result(waiting.intents)
@@ -55,22 +55,22 @@ def pending(state: MoveState) -> Result:
     except Refused as refusal:
         return state.update(phase=PENDING, message=str(refusal), workloads=None)
     assert state.claim is not None
-    workloads = sorted({state.claim["metadata"]["uid"], *map(_workload, state.users)})
+    workloads = sorted({uid_of(state.claim), *map(_workload, state.users)})
     if state.status.get("workloads") != workloads:  # a step of its own: two moves that begin together see each other
         return state.update(phase=PENDING, workloads=workloads)
     if rival := _rival(state, workloads, groups.partners(state) if plan.source_node == plan.target_node else ()):
         return state.wait(f"waits for the move of {rival['spec']['claimName']}: the pods of a workload are held one at a time")
-    if FINALIZER not in (state.move["metadata"].get("finalizers") or ()):
+    if FINALIZER not in finalizers_of(state.move):
         return state.do([writes.with_finalizer(VOLUME_MOVES, state.move, FINALIZER)])
     source = {"volume": name_of(plan.source), "node": plan.source_node, "size": str(plan.source["spec"]["capacity"]["storage"])}
     target = {"node": plan.target_node, "size": plan.wanted.size} | ({"volume": name_of(plan.wanted.volume)} if plan.wanted.volume else {})
-    begun = {"claimUID": state.claim["metadata"]["uid"], "startTime": timestamps.stamp(state.now), "attempt": 1}
+    begun = {"claimUID": uid_of(state.claim), "startTime": timestamps.stamp(state.now), "attempt": 1}
     return state.update(phase=PROVISIONING, message="", source=source, target=target, **begun)
 
 
 def uses_volume(move: Object, name: str) -> bool:
     """Whether an unfinished move returns to a volume, or still needs it as its way back."""
-    source = (move.get("status") or {}).get("source") or {}
+    source = status_of(move).get("source") or {}
     return not is_over(move) and name in (move["spec"].get("volumeName"), source.get("volume"))
 
 
@@ -89,7 +89,7 @@ def provisioning(state: MoveState, source: Object) -> Result:
         return state.do([patch(PERSISTENT_VOLUMES, former, marks)])
     if annotation_of(new, SELECTED_NODE) != target["node"]:  # how provisioners give a claim back
         return state.fail(f"the driver has refused the new volume on {target['node']}: see {events_of(state)}")
-    if (new.get("status") or {}).get("phase") != "Bound":
+    if status_of(new).get("phase") != "Bound":
         return state.wait(f"waits for the new volume: {events_of(state)}")
     if target.get("volume") != new["spec"]["volumeName"]:
         return state.update(target=target | {"volume": new["spec"]["volumeName"]})
@@ -111,10 +111,10 @@ def _predecessor(move: Object, view: View) -> Object | None:
 
 def _is_held_up(move: Object, state: MoveState) -> bool:
     """Whether a move may wait indefinitely for its pods or its preflight, itself or behind other moves of its namespace."""
-    namespace = move["metadata"]["namespace"]
+    namespace = namespace_of(move)
     for _ in range(state.view.count(VOLUME_MOVES, "namespace", namespace)):  # `after` may form a cycle
         before = _predecessor(move, state.view)
-        if phase_of(move) != PENDING or before is None or before["metadata"]["namespace"] != namespace:
+        if phase_of(move) != PENDING or before is None or namespace_of(before) != namespace:
             break
         move = before
     blocker = MoveState(move, state.view, state.now)
@@ -146,10 +146,10 @@ def _new_spec(state: MoveState, source: Object) -> Object:
 
 def _workload(pod: Object) -> str:
     """Return what the pods of one workload have in common: those of a Deployment may be of several ReplicaSets."""
-    owner, template = controller_of(pod), (pod["metadata"].get("labels") or {}).get("pod-template-hash", "")
+    owner, template = controller_of(pod), labels_of(pod).get("pod-template-hash", "")
     if owner is None:
-        return str(pod["metadata"]["uid"])
-    return f"{pod['metadata']['namespace']}/{owner['kind']}/{owner['name'].removesuffix(f'-{template}')}"
+        return uid_of(pod)
+    return f"{namespace_of(pod)}/{owner['kind']}/{owner['name'].removesuffix(f'-{template}')}"
 
 
 def _rival(state: MoveState, workloads: Iterable[str], partners: Sequence[MoveState]) -> Object | None:

@@ -14,7 +14,7 @@ from moorings_core.kubernetes.controllers import conditions, timestamps, writes
 from moorings_core.kubernetes.controllers.framework import Intent, PendingEvent, Result, View
 from moorings_core.kubernetes.controllers.volumes.attachdetach import claim_keys
 from moorings_core.ports.client import Patch
-from moorings_core.ports.objects import Object, Resource, annotation_of
+from moorings_core.ports.objects import Object, Resource, annotation_of, name_of, namespace_of, owner_references_of, status_of, uid_of
 from moorings_core.volumes.controllers.mover_objects import BY_CLAIM, BY_MOVE
 from moorings_core.volumes.volume_moves import FAILED, phase_of
 
@@ -37,15 +37,15 @@ class MoveState:
 
     @property
     def status(self) -> Object:
-        return self.move.get("status") or {}
+        return status_of(self.move)
 
     @property
     def namespace(self) -> str:
-        return str(self.move["metadata"]["namespace"])
+        return namespace_of(self.move)
 
     @property
     def uid(self) -> str:
-        return str(self.move["metadata"]["uid"])
+        return uid_of(self.move)
 
     @property
     def token(self) -> str:
@@ -56,10 +56,10 @@ class MoveState:
     def claim(self) -> Object | None:
         """The claim, None where it is gone or another one has its name."""
         found = self.view.get(PERSISTENT_VOLUME_CLAIMS, self.spec["claimName"], self.namespace)
-        owners = self.move["metadata"].get("ownerReferences") or ()
+        owners = owner_references_of(self.move)
         planned = (owner["uid"] for owner in owners if (owner["kind"], owner["name"]) == ("PersistentVolumeClaim", self.spec["claimName"]))
         uid = self.status.get("claimUID") or next(planned, None)
-        return found if found is not None and uid in (None, found["metadata"]["uid"]) else None
+        return found if found is not None and uid in (None, uid_of(found)) else None
 
     @property
     def hold(self) -> str:
@@ -109,7 +109,7 @@ class MoveState:
         status["message"] = status.get("message", "")[:1024]
         intents = writes.status(VOLUME_MOVES, self.move, status)
         if intents and status.get("phase") != self.status.get("phase") and self.claim is not None:
-            text = f"VolumeMove {self.move['metadata']['name']}: {status['message'] or status['phase']}"
+            text = f"VolumeMove {name_of(self.move)}: {status['message'] or status['phase']}"
             note = PendingEvent(self.claim, "Warning" if status["phase"] == FAILED else "Normal", f"VolumeMove{status['phase']}", text)
             intents = [Intent(intents[0].write, note, ignored_errors=intents[0].ignored_errors)]
         return Result(intents, requeue_after=POLL_SECONDS)
@@ -131,12 +131,12 @@ class MoveState:
 
 def own_name(move: Object, part: str) -> str:
     """Return the name of an object that a move makes."""
-    return f"move-{move['metadata']['uid'][:13]}-{part}"
+    return f"move-{uid_of(move)[:13]}-{part}"
 
 
 def users_of(pods: Iterable[Object]) -> list[Object]:
     """Return those of the pods of a claim that may write to it: all but movers, by name."""
-    return sorted((pod for pod in pods if claim_keys(pod) and not is_mover(pod)), key=lambda pod: pod["metadata"]["name"])
+    return sorted((pod for pod in pods if claim_keys(pod) and not is_mover(pod)), key=lambda pod: name_of(pod))
 
 
 def patch(resource: Resource, obj: Object, change: Object, subresource: str = "") -> Intent:

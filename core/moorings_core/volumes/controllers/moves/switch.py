@@ -7,7 +7,7 @@ from moorings_core.base.component_helpers.volume_nodes import reaches
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
 from moorings_core.kubernetes.controllers.framework import Result
 from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import OLD_PROVISIONER, PROVISIONER, SELECTED_NODE
-from moorings_core.ports.objects import Object, annotation_of, name_of
+from moorings_core.ports.objects import Object, annotation_of, name_of, uid_of
 from moorings_core.volumes.volume_moves import POLICY
 
 from .preflight import driver_of
@@ -23,7 +23,7 @@ def switching(state: MoveState, source: Object, target: Object) -> Result:
     intents = []
     if role_of(source) != OUTGOING:
         intents.append(patch(PERSISTENT_VOLUMES, source, _retained(source, OUTGOING, claim)))
-    if role_of(target) != INCOMING or (target["spec"].get("claimRef") or {}).get("uid") != claim["metadata"]["uid"]:
+    if role_of(target) != INCOMING or (target["spec"].get("claimRef") or {}).get("uid") != uid_of(claim):
         intents.append(patch(PERSISTENT_VOLUMES, target, _retained(target, INCOMING, claim)))
     return state.do(intents or [patch(PERSISTENT_VOLUME_CLAIMS, claim, _switched(state, claim, target))])
 

@@ -18,7 +18,7 @@ from moorings_core.kubernetes.api.access.node_view import MutableFields, NodeVie
 from moorings_core.ports import dns
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.network import CLAIMS, RANGES
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, owner_references_of, spec_of, status_of, uid_of
 
 SYSTEM = "kube-system"
 ELECTED = "moorings.dev/service"
@@ -50,7 +50,7 @@ def endpoint_slice(view: NodeView, operation: str, subresource: str, new: Object
     if (metadata.get("labels") or {}).get(dns.SERVICE_NAME) != dns.NAME:
         return f'may only write endpoints of the Service "{dns.NAMESPACE}/{dns.NAME}"'
     node = view.find("", "nodes", view.node)
-    own = {address["address"] for address in (node.get("status") or {}).get("addresses") or ()}
+    own = {address["address"] for address in status_of(node).get("addresses") or ()}
     for endpoint in new.get("endpoints") or ():
         if endpoint.get("nodeName") != view.node or not set(endpoint.get("addresses") or ()) <= own:
             return "may only write endpoints with nodeName and addresses of the node"
@@ -95,7 +95,7 @@ def announced_ranges(view: NodeView, new: Object, old: Object) -> str:
     if unclaimed:
         return f'has not claimed {", ".join(sorted(unclaimed))} in the ConfigMap "{SYSTEM}/{CLAIMS}"'
     for field in ("podCIDR", "podCIDRs"):
-        if (new.get("spec") or {}).get(field) != (old.get("spec") or {}).get(field):
+        if spec_of(new).get(field) != spec_of(old).get(field):
             return f"is not allowed to modify spec.{field}"
     return ""
 
@@ -108,7 +108,7 @@ def election_prefixes() -> tuple[str, ...]:
 
 def election(view: NodeView, operation: str, new: Object, old: Object) -> str:
     """Return why a node may not write a Lease that elects the node which announces the address of a Service."""
-    metadata, holder = (new or old)["metadata"], (new.get("spec") or {}).get("holderIdentity")
+    metadata, holder = (new or old)["metadata"], spec_of(new).get("holderIdentity")
     if operation == "DELETE" or holder not in (None, "", view.node):
         return "may only take and release leases for itself"
     if operation == "UPDATE":
@@ -119,14 +119,14 @@ def election(view: NodeView, operation: str, new: Object, old: Object) -> str:
         return _egress_lease(view, address, metadata)
     namespace, _, name = (metadata.get("annotations") or {}).get(ELECTED, "").partition("/")
     found = view.find("", "services", name, namespace)
-    if found and metadata.get("name") in (prefix + found["metadata"]["uid"] for prefix in election_prefixes()):
+    if found and metadata.get("name") in (prefix + uid_of(found) for prefix in election_prefixes()):
         return ""
     return f"may only create leases for existing Services, named by the annotation {ELECTED}"
 
 
 def _is_owned_by_its_users(view: NodeView, lease: Object) -> bool:
     """Whether a Lease is for an egress address, and all its owners are Namespaces that list the address."""
-    address, owners = egress_addresses.leased_address(lease), lease["metadata"].get("ownerReferences") or ()
+    address, owners = egress_addresses.leased_address(lease), owner_references_of(lease)
     namespaces = (view.find("", "namespaces", owner.get("name")) for owner in owners)
     return bool(address and owners) and all(
         _lists(namespace, address) and owner == egress_addresses.lease_owner(namespace)

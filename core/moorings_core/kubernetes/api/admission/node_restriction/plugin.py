@@ -19,7 +19,7 @@ from moorings_core.kubernetes.api.access.node_view import NodeIndexes, NodeView
 from moorings_core.kubernetes.api.admission.extensions import NodeCheck, node_check
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
 from moorings_core.kubernetes.api.requests.context import User
-from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.ports.objects import Key, Object, Resource, labels_of, name_of, namespace_of, spec_of, status_of, uid_of
 from moorings_core.ports.simulation import SIMULATED
 
 from . import gateway, network, snapshots, tunnel_identity, volumes
@@ -79,7 +79,7 @@ class NodeRestriction:
         return f"unexpected pod subresource {quoted(subresource)}, only 'status' and 'eviction' are allowed"
 
     def _mirror_pod(self, pod: Object) -> str:
-        who, metadata, spec = f"node {quoted(self.node)}", pod["metadata"], pod.get("spec") or {}
+        who, metadata, spec = f"node {quoted(self.node)}", pod["metadata"], spec_of(pod)
         if MIRROR not in (metadata.get("annotations") or {}):
             return f'pod does not have "{MIRROR}" annotation, {who} can only create mirror pods'
         if spec.get("nodeName") != self.node:
@@ -94,16 +94,16 @@ class NodeRestriction:
         if owners[0].get("blockOwnerDeletion"):
             return f"{who} must not set blockOwnerDeletion on an owner reference"
         stored = self.cache.collection("", "nodes").get(Key("", self.node))
-        uid = stored.object["metadata"]["uid"] if stored else ""
+        uid = uid_of(stored.object) if stored else ""
         if owners[0].get("uid") != uid:
             return f"node {self.node} UID mismatch: expected {owners[0].get('uid')} got {uid}"
         refers = _refers(spec)
         return f"{who} can not create pods that reference {refers}" if refers else ""
 
     def _pod_status(self, new: Object, old: Object) -> str:
-        if (new["metadata"].get("labels") or {}) != (old["metadata"].get("labels") or {}):
+        if labels_of(new) != labels_of(old):
             return f"node {quoted(self.node)} cannot update labels through pod status"
-        given, had = new.get("status") or {}, old.get("status") or {}
+        given, had = status_of(new), status_of(old)
         for part, words in (
             ("resourceClaimStatuses", "resource claim statues"),
             ("extendedResourceClaimStatus", "extended resource claim status"),
@@ -114,7 +114,7 @@ class NodeRestriction:
         return ""
 
     def _is_on(self, pod: Object) -> bool:
-        return bool((pod.get("spec") or {}).get("nodeName") == self.node)
+        return bool(spec_of(pod).get("nodeName") == self.node)
 
     def _node(self, operation: str, subresource: str, new: Object, old: Object) -> str:
         who, obj = f"node {quoted(self.node)}", new or old
@@ -124,7 +124,7 @@ class NodeRestriction:
             return ""
         metadata, before = new["metadata"], old.get("metadata", {})
         if operation == "UPDATE":
-            if ((new.get("spec") or {}).get("taints") or []) != ((old.get("spec") or {}).get("taints") or []):
+            if (spec_of(new).get("taints") or []) != (spec_of(old).get("taints") or []):
                 return f"{who} is not allowed to modify taints"
             if (metadata.get("ownerReferences") or []) != (before.get("ownerReferences") or []):
                 return f"{who} is not allowed to modify ownerReferences"
@@ -146,15 +146,15 @@ class NodeRestriction:
     def _account(self, operation: str, subresource: str, new: Object, old: Object) -> str:
         if (operation, subresource) != ("CREATE", "token"):
             return ""
-        reference = (new.get("spec") or {}).get("boundObjectRef") or {}
+        reference = spec_of(new).get("boundObjectRef") or {}
         if (reference.get("apiVersion"), reference.get("kind")) != ("v1", "Pod") or not reference.get("name"):
             return "node requested token not bound to a pod"
         if not reference.get("uid"):
             return "node requested token with a pod binding without a uid"
-        stored = self.cache.collection("", "pods").get(Key(new["metadata"].get("namespace", ""), reference["name"]))
+        stored = self.cache.collection("", "pods").get(Key(namespace_of(new), reference["name"]))
         if stored is None:
             return f'pods "{reference["name"]}" not found'
-        if stored.object["metadata"]["uid"] != reference["uid"]:
+        if uid_of(stored.object) != reference["uid"]:
             text = f"the UID in the bound object reference ({reference['uid']}) does not match the UID in record. "
             return text + "The object might have been deleted and then recreated"
         if not self._is_on(stored.object):
@@ -188,15 +188,15 @@ class NodeRestriction:
             drivers.add((volume.get("csi") or {}).get("driver", ""))
             name = (volume.get("persistentVolumeClaim") or {}).get("claimName", "")
             if volume.get("ephemeral"):
-                name = f"{pod['metadata']['name']}-{volume['name']}"
-            claim = self._spec("", "persistentvolumeclaims", Key(pod["metadata"]["namespace"], name))
+                name = f"{name_of(pod)}-{volume['name']}"
+            claim = self._spec("", "persistentvolumeclaims", Key(namespace_of(pod), name))
             drivers.add((self._spec("", "persistentvolumes", Key("", claim.get("volumeName") or "")).get("csi") or {}).get("driver", ""))
         requests = [r for d in drivers for r in self._spec("storage.k8s.io", "csidrivers", Key("", d)).get("tokenRequests") or ()]
         return {request.get("audience", "") for request in requests}
 
     def _spec(self, group: str, plural: str, key: Key) -> Object:
         stored = self.cache.collection(group, plural).get(key)
-        return {} if stored is None else stored.object.get("spec") or {}
+        return {} if stored is None else spec_of(stored.object)
 
     def _lease(self, operation: str, subresource: str, new: Object, old: Object) -> str:
         metadata = (new or old)["metadata"]
@@ -212,19 +212,19 @@ class NodeRestriction:
         return "" if name == self.node else "can only access CSINode with the same name as the requesting node"
 
     def _slice(self, operation: str, subresource: str, new: Object, old: Object) -> str:
-        if ((new or old).get("spec") or {}).get("nodeName") == self.node:
+        if spec_of(new or old).get("nodeName") == self.node:
             return ""
         return f"can only {operation.lower()} ResourceSlice with the same NodeName as the requesting node"
 
     def _signing_request(self, operation: str, subresource: str, new: Object, old: Object) -> str:
-        if (new.get("spec") or {}).get("signerName") == renewal.SIGNER and not self._view.find("", "nodes", self.node):
+        if spec_of(new).get("signerName") == renewal.SIGNER and not self._view.find("", "nodes", self.node):
             return f"node {quoted(self.node)} is not registered, so it cannot renew its certificate"
         return ""
 
     def _certificate(self, operation: str, subresource: str, new: Object, old: Object) -> str:
         if operation != "CREATE" or subresource:
             return f"unexpected operation {operation}" if operation != "CREATE" else f"unexpected subresource {subresource}"
-        spec, namespace = new.get("spec") or {}, new["metadata"].get("namespace", "")
+        spec, namespace = spec_of(new), namespace_of(new)
         if spec.get("nodeName") != self.node:
             given = quoted(spec.get("nodeName", ""))
             return f"PodCertificateRequest.Spec.NodeName={given}, which is not the requesting node {quoted(self.node)}"
@@ -236,7 +236,7 @@ class NodeRestriction:
         uids.append(("", "serviceaccounts", Key(namespace, account), "serviceAccountUID"))
         for group, plural, key, field in uids:
             stored = self.cache.collection(group, plural).get(key)
-            if stored is None or stored.object["metadata"]["uid"] != spec.get(field):
+            if stored is None or uid_of(stored.object) != spec.get(field):
                 return f"PodCertificateRequest.Spec.{field} is not that of {plural} {quoted(key.name)}"
         return "" if spec.get("serviceAccountName") == account else f"pod {quoted(spec['podName'])} uses another service account"
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 from moorings_core.base.component_helpers import csi_secrets
 from moorings_core.kubernetes.api.access.node_view import GROUP, SNAPSHOT, TOPOLOGY_ANNOTATION, MutableFields, NodeView, volume_handle
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, name_of, namespace_of, owner_references_of, spec_of, status_of, uid_of
 
 GROUP_HANDLE = f"{GROUP}/volumeGroupSnapshotHandle"
 """Annotation of the content of a member: it is taken and deleted with its group"""
@@ -91,11 +91,11 @@ def content(kind: SnapshotKind, view: NodeView, operation: str, subresource: str
         return f"may only write {kind.contents} of CSI drivers that are registered on the node, and of its own topology"
     reference = old["spec"][kind.reference]
     asked = view.find(kind.group, kind.requests, reference.get("name"), reference.get("namespace", ""))
-    is_there = bool(asked) and asked["metadata"]["uid"] == reference.get("uid")
+    is_there = bool(asked) and uid_of(asked) == reference.get("uid")
     if operation == "DELETE":
         going = not is_there or "deletionTimestamp" in asked["metadata"]
         return "" if going else f"may only delete {kind.contents} whose {kind.singular} is being deleted"
-    if not kind.content.covers(new, old) or not view.is_in((new["metadata"].get("annotations") or {}).get(TOPOLOGY_ANNOTATION)):
+    if not kind.content.covers(new, old) or not view.is_in(annotations_of(new).get(TOPOLOGY_ANNOTATION)):
         return f"may only update status, finalizers, topology and the UID of {kind.reference} of {kind.contents}"
     given = new["spec"][kind.reference]
     if given == reference:
@@ -110,15 +110,15 @@ def _new_content(kind: SnapshotKind, view: NodeView, made: Object) -> str:
         return f"may only create {kind.contents} of CSI drivers that are registered on the node, and of its own topology"
     if made["metadata"].get("labels") or made["metadata"].get("ownerReferences"):
         return f"may not set labels and ownerReferences of {kind.contents}"
-    if kind is VOLUME_SNAPSHOT and GROUP_HANDLE in (made["metadata"].get("annotations") or {}):
+    if kind is VOLUME_SNAPSHOT and GROUP_HANDLE in annotations_of(made):
         return _member_content(view, made)
     asked = view.find(kind.group, kind.requests, reference.get("name"), reference.get("namespace", ""))
-    if not asked or asked["metadata"]["uid"] != reference.get("uid") or made["metadata"].get("name") != f"{kind.prefix}{reference['uid']}":
+    if not asked or uid_of(asked) != reference.get("uid") or made["metadata"].get("name") != f"{kind.prefix}{reference['uid']}":
         return f"may only create the content of an existing {kind.singular}"
     if asked["spec"]["source"].get(kind.content_name):
         return f"the content of {reference['name']} is pre-provisioned"
     chosen = view.find(kind.group, kind.classes, asked["spec"].get(kind.class_name))
-    if chosen.get("driver") != spec["driver"] or spec.get(kind.class_name) != chosen["metadata"]["name"]:
+    if chosen.get("driver") != spec["driver"] or spec.get(kind.class_name) != name_of(chosen):
         return f"may only create {kind.contents} of the requested class, with its CSI driver"
     if spec["deletionPolicy"] != chosen["deletionPolicy"]:
         return "deletionPolicy is not that of the class"
@@ -128,7 +128,7 @@ def _new_content(kind: SnapshotKind, view: NodeView, made: Object) -> str:
 
 def _foreign_volumes(kind: SnapshotKind, view: NodeView, made: Object, asked: Object) -> str:
     """Return the problem of a snapshot's source volumes: they have to belong to claims in its namespace."""
-    source, namespace = made["spec"]["source"], asked["metadata"]["namespace"]
+    source, namespace = made["spec"]["source"], namespace_of(asked)
     handles = source.get("volumeHandles") if kind is GROUP_SNAPSHOT else [source.get("volumeHandle")]
     for handle in handles or [None]:
         volumes = view.indexes.volumes.find((made["spec"]["driver"], handle))
@@ -141,7 +141,7 @@ def _foreign_volumes(kind: SnapshotKind, view: NodeView, made: Object, asked: Ob
 
 
 def _foreign_secret(kind: SnapshotKind, made: Object, asked: Object, chosen: Object) -> str:
-    word, name, metadata = kind.content_kind.lower(), made["metadata"]["name"], asked["metadata"]
+    word, name, metadata = kind.content_kind.lower(), name_of(made), asked["metadata"]
     words = {f"{word}.name": name, f"{kind.singular}.name": metadata["name"], f"{kind.singular}.namespace": metadata["namespace"]}
     of_kind = csi_secrets.SNAPSHOTTER if kind is VOLUME_SNAPSHOT else csi_secrets.GROUP_SNAPSHOTTER
     try:
@@ -160,7 +160,7 @@ def _member_content(view: NodeView, made: Object) -> str:
         if not view.has(volume) or claimed != spec["volumeSnapshotRef"].get("namespace"):
             return "the volume is not that of a claim in the namespace of the snapshot"
     for group in view.indexes.group_contents.find((spec["driver"], handle)):
-        members = {info.get("volumeHandle") for info in (group.get("status") or {}).get("volumeSnapshotInfoList") or ()}
+        members = {info.get("volumeHandle") for info in status_of(group).get("volumeSnapshotInfoList") or ()}
         same_namespace = group["spec"][GROUP_SNAPSHOT.reference].get("namespace") == spec["volumeSnapshotRef"].get("namespace")
         secret = csi_secrets.for_deletion(GROUP_SNAPSHOT.content_kind, group)
         if same_namespace and spec["source"].get("volumeHandle") in members:
@@ -176,9 +176,9 @@ def request(kind: SnapshotKind, view: NodeView, operation: str, subresource: str
     if kind is GROUP_SNAPSHOT:
         return "may only update volumegroupsnapshots"
     obj = old or new
-    owner: Object = next((o for o in obj["metadata"].get("ownerReferences") or () if o["kind"] == "VolumeGroupSnapshot"), {})
-    group = view.find(GROUP, GROUP_SNAPSHOT.requests, owner.get("name"), obj["metadata"]["namespace"])
-    if not owner or not group or group["metadata"]["uid"] != owner["uid"] or not _answers_for(GROUP_SNAPSHOT, view, group):
+    owner: Object = next((o for o in owner_references_of(obj) if o["kind"] == "VolumeGroupSnapshot"), {})
+    group = view.find(GROUP, GROUP_SNAPSHOT.requests, owner.get("name"), namespace_of(obj))
+    if not owner or not group or uid_of(group) != owner["uid"] or not _answers_for(GROUP_SNAPSHOT, view, group):
         return "may only create and delete volumesnapshots that belong to a group snapshot of the node's CSI drivers"
     going = "deletionTimestamp" in group["metadata"]
     return "" if operation == "CREATE" or going else "may only delete volumesnapshots whose group snapshot is being deleted"
@@ -195,15 +195,13 @@ def _request_update(kind: SnapshotKind, view: NodeView, new: Object, old: Object
 
 def _answers_for(kind: SnapshotKind, view: NodeView, asked: Object) -> bool:
     """Whether a node is responsible for a snapshot: by its content, else by its source volume, else by its class."""
-    name = asked["spec"]["source"].get(kind.content_name) or f"{kind.prefix}{asked['metadata']['uid']}"
-    bound = (asked.get("status") or {}).get(f"bound{kind.content_kind}Name")
+    name = asked["spec"]["source"].get(kind.content_name) or f"{kind.prefix}{uid_of(asked)}"
+    bound = status_of(asked).get(f"bound{kind.content_kind}Name")
     found = view.find(kind.group, kind.contents, bound) or view.find(kind.group, kind.contents, name)
     if found:
         return view.has_content(found)
-    claim = view.find(
-        "", "persistentvolumeclaims", asked["spec"]["source"].get("persistentVolumeClaimName"), asked["metadata"]["namespace"]
-    )
-    volume = view.find("", "persistentvolumes", (claim.get("spec") or {}).get("volumeName"))
+    claim = view.find("", "persistentvolumeclaims", asked["spec"]["source"].get("persistentVolumeClaimName"), namespace_of(asked))
+    volume = view.find("", "persistentvolumes", spec_of(claim).get("volumeName"))
     if volume:
         return view.has(volume) and any(view.replaces_sidecars(driver) for driver, _ in volume_handle(volume))
     chosen = view.find(kind.group, kind.classes, asked["spec"].get(kind.class_name))

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from moorings_core.kubernetes.api.access.attributes import quoted
 from moorings_core.kubernetes.api.access.node_view import NodeView, internal_ips, wireguard_key
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of, status_of
 
 
 def taken(view: NodeView, new: Object, old: Object) -> str:
@@ -20,20 +20,20 @@ def taken(view: NodeView, new: Object, old: Object) -> str:
     key = wireguard_key(new)
     if key and key != wireguard_key(old):
         for other in holders.find(key):
-            if other["metadata"]["name"] != view.node:
-                return f"may not announce the WireGuard key of the node {quoted(other['metadata']['name'])}"
+            if name_of(other) != view.node:
+                return f"may not announce the WireGuard key of the node {quoted(name_of(other))}"
     addresses = internal_ips(new)
     for address in addresses if old and addresses != internal_ips(old) else ():
         for other in holders.find(address):
             if _age(old) < _age(other) and _is_live(other):
-                return f"may not take the InternalIP {address} of the node {quoted(other['metadata']['name'])}"
+                return f"may not take the InternalIP {address} of the node {quoted(name_of(other))}"
     return ""
 
 
 def _age(node: Object) -> tuple[str, str]:
-    return node["metadata"].get("creationTimestamp") or "", node["metadata"]["name"]
+    return node["metadata"].get("creationTimestamp") or "", name_of(node)
 
 
 def _is_live(node: Object) -> bool:
-    conditions = (node.get("status") or {}).get("conditions") or ()
+    conditions = status_of(node).get("conditions") or ()
     return not any((condition.get("type"), condition.get("status")) == ("Ready", "Unknown") for condition in conditions)

@@ -12,7 +12,7 @@ from moorings_core.base.component_helpers import csi_secrets
 from moorings_core.base.component_helpers.csi_names import CAPACITY_DRIVER
 from moorings_core.base.component_helpers.storage_class import MADE_WITH, class_of
 from moorings_core.kubernetes.api.access.node_view import INTENT, SELECTED_NODE, SNAPSHOT, STORAGE, MutableFields, NodeView
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, finalizers_of, labels_of, name_of, namespace_of, spec_of, status_of, uid_of
 
 SOURCE_TOPOLOGY = "storage.moorings.dev/source-topology"
 CLAIM_SOURCE = "snapshot.storage.kubernetes.io/pvc-as-source-protection"
@@ -47,7 +47,7 @@ def volume(view: NodeView, operation: str, subresource: str, new: Object, old: O
     if not view.replaces_sidecars(driver) or not view.has(old):
         return "may only write PersistentVolumes of CSI drivers that are registered on the node, and that the node can reach"
     if operation == "DELETE":
-        phase = (old.get("status") or {}).get("phase")
+        phase = status_of(old).get("phase")
         return "" if phase in ("Released", "Failed") else "may only delete PersistentVolumes that are released by their claim"
     return "" if VOLUME.covers(new, old) else "may only update capacity, volumeAttributesClassName and finalizers of a PersistentVolume"
 
@@ -56,9 +56,9 @@ def _new_volume(view: NodeView, made: Object) -> str:
     spec, metadata = made["spec"], made["metadata"]
     reference, source = spec.get("claimRef") or {}, spec.get("csi") or {}
     claim = view.find("", "persistentvolumeclaims", reference.get("name"), reference.get("namespace", ""))
-    if not claim or claim["metadata"]["uid"] != reference.get("uid") or metadata.get("name") != f"pvc-{reference['uid']}":
+    if not claim or uid_of(claim) != reference.get("uid") or metadata.get("name") != f"pvc-{reference['uid']}":
         return "may only create the PersistentVolume of an existing claim"
-    if (claim["metadata"].get("annotations") or {}).get(SELECTED_NODE) != view.node or claim["spec"].get("volumeName"):
+    if annotations_of(claim).get(SELECTED_NODE) != view.node or claim["spec"].get("volumeName"):
         return f"may only create PersistentVolumes for unbound claims whose annotation {SELECTED_NODE} names the node"
     storage_class = view.find(STORAGE, "storageclasses", class_of(claim))
     driver = source.get("driver")
@@ -67,7 +67,7 @@ def _new_volume(view: NodeView, made: Object) -> str:
     if not view.has(made):
         return "may only create PersistentVolumes that the node can reach"
     others = view.indexes.volumes.find((driver, source.get("volumeHandle", "")))
-    if any(other["metadata"]["name"] != metadata["name"] for other in others):
+    if any(name_of(other) != metadata["name"] for other in others):
         return f"the volume handle {source.get('volumeHandle')!r} is that of another PersistentVolume"
     return _differs(made, claim, storage_class)
 
@@ -79,7 +79,7 @@ def _differs(made: Object, claim: Object, storage_class: Object) -> str:
         "accessModes": claim["spec"].get("accessModes"),
         "volumeMode": claim["spec"].get("volumeMode") or "Filesystem",
         "persistentVolumeReclaimPolicy": storage_class.get("reclaimPolicy") or "Delete",
-        "storageClassName": storage_class["metadata"]["name"],
+        "storageClassName": name_of(storage_class),
         "mountOptions": storage_class.get("mountOptions") or [],
     }
     given = {field: spec.get(field) or ([] if field == "mountOptions" else None) for field in expected}
@@ -128,9 +128,9 @@ def claim(view: NodeView, operation: str, subresource: str, new: Object, old: Ob
 
 def _marks(view: NodeView, new: Object, old: Object, bound: Object) -> str:
     """Return the problem of the annotations and finalizers by which agents share the work on claims."""
-    given, had = (each["metadata"].get("annotations") or {} for each in (new, old))
+    given, had = (annotations_of(each) for each in (new, old))
     selected = {given.get(SELECTED_NODE), had.get(SELECTED_NODE)}
-    intends = {INTENT in (each["metadata"].get("finalizers") or ()) for each in (new, old)}
+    intends = {INTENT in finalizers_of(each) for each in (new, old)}
     if not selected <= {None, view.node} and (len(selected) > 1 or len(intends) > 1):
         return f"may only set {SELECTED_NODE} to itself, and provision for claims that name no other node"
     storage_class = view.find(STORAGE, "storageclasses", class_of(old))
@@ -148,13 +148,13 @@ def _marks(view: NodeView, new: Object, old: Object, bound: Object) -> str:
 
 def _has_source(view: NodeView, claim: Object) -> bool:
     """Whether the snapshot or the claim that a claim is made from is where the node is: pods follow it there."""
-    reference, namespace = claim["spec"].get("dataSource") or claim["spec"].get("dataSourceRef") or {}, claim["metadata"]["namespace"]
+    reference, namespace = claim["spec"].get("dataSource") or claim["spec"].get("dataSourceRef") or {}, namespace_of(claim)
     if reference.get("kind") == "VolumeSnapshot":
         snapshot = view.find(SNAPSHOT, "volumesnapshots", reference["name"], namespace)
-        content = view.find(SNAPSHOT, "volumesnapshotcontents", (snapshot.get("status") or {}).get("boundVolumeSnapshotContentName"))
+        content = view.find(SNAPSHOT, "volumesnapshotcontents", status_of(snapshot).get("boundVolumeSnapshotContentName"))
         return bool(content) and view.has_content(content)
     source = view.find("", "persistentvolumeclaims", reference.get("name"), namespace)
-    volume = view.find("", "persistentvolumes", (source.get("spec") or {}).get("volumeName"))
+    volume = view.find("", "persistentvolumes", spec_of(source).get("volumeName"))
     return bool(volume) and view.has(volume)
 
 
@@ -163,7 +163,7 @@ def capacity(view: NodeView, operation: str, subresource: str, new: Object, old:
     obj = old or new
     if obj["metadata"].get("namespace") != CAPACITIES:
         return f'may only write CSIStorageCapacities in the namespace "{CAPACITIES}"'
-    driver = (obj["metadata"].get("labels") or {}).get(CAPACITY_DRIVER, "")
+    driver = labels_of(obj).get(CAPACITY_DRIVER, "")
     topology = (obj.get("nodeTopology") or {}).get("matchLabels") or {}
     if operation == "DELETE" and view.node in topology.values():
         return ""  # also of a driver that has just left the node

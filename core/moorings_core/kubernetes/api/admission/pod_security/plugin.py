@@ -4,12 +4,12 @@ namespace's level changes.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 from moorings_core.base.scheme.validation import to_invalid
 from moorings_core.kubernetes.api.admission.attributes import Attributes
 from moorings_core.kubernetes.api.admission.plugin import ANY, ClusterView, PluginStep
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, labels_of, name_of, owner_references_of, spec_of
 
 from .checks import Findings, evaluate
 from .levels import PREFIX, Level, Policy, defaults, policy_of
@@ -52,13 +52,13 @@ def check_workload(cluster: ClusterView, a: Attributes) -> None:
     policy, _ = _policy(cluster, a.key.namespace)
     template = _template(a.new)
     if template and not policy.audit.name == policy.warn.name == "privileged":
-        _note(a, policy, template.get("metadata") or {}, template.get("spec") or {}, {}, warn=True)
+        _note(a, policy, template.get("metadata") or {}, spec_of(template), {}, warn=True)
 
 
 def check_namespace(cluster: ClusterView, a: Attributes) -> None:
     """Refuse invalid labels, and warn of pods that the new level would refuse. Raises Invalid."""
     default = defaults(cluster.config.server.pod_security)
-    labels = a.new["metadata"].get("labels") or {}
+    labels = labels_of(a.new)
     policy, wrong = policy_of(labels, default)
     old, old_wrong = policy_of(((a.old or {}).get("metadata") or {}).get("labels") or {}, default)
     if wrong and (a.operation == "CREATE" or wrong != old_wrong):
@@ -86,7 +86,7 @@ def _note(a: Attributes, policy: Policy, metadata: Object, spec: Object, known: 
 
 def _policy(cluster: ClusterView, namespace: str) -> tuple[Policy, bool]:
     found = cluster.cache.collection("", "namespaces").get(Key("", namespace))
-    labels = (found.object["metadata"].get("labels") or {}) if found is not None else {}
+    labels = labels_of(found.object) if found is not None else {}
     policy, wrong = policy_of(labels, defaults(cluster.config.server.pod_security))
     return policy, bool(wrong)
 
@@ -98,9 +98,9 @@ def _is_exempt(cluster: ClusterView, namespace: str) -> bool:
 def _template(obj: Object) -> Object | None:
     if obj.get("kind") == "PodTemplate":
         return obj.get("template")
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     if "jobTemplate" in spec:
-        spec = (spec["jobTemplate"] or {}).get("spec") or {}
+        spec = spec_of(spec["jobTemplate"] or {})
     template: Object | None = spec.get("template")
     return template
 
@@ -122,7 +122,7 @@ def _warnings(cluster: ClusterView, namespace: str, level: Level) -> list[str]:
     by_reason: dict[str, list[str]] = {}
     for pod in pods[:MAX_CHECKED_PODS]:
         if findings := evaluate(level, pod["metadata"], pod["spec"]):
-            by_reason.setdefault(findings.reason, []).append(pod["metadata"]["name"])
+            by_reason.setdefault(findings.reason, []).append(name_of(pod))
     warnings = []
     if len(pods) > MAX_CHECKED_PODS:
         warnings.append(f"new PodSecurity enforce level only checked against the first {MAX_CHECKED_PODS} of {len(pods)} existing pods")
@@ -141,14 +141,14 @@ def _one_of_each(pods: Iterable[Object]) -> list[Object]:
     more: list[Object] = []
     seen: set[str] = set()
     for pod in pods:
-        uid = next((r["uid"] for r in pod["metadata"].get("ownerReferences") or () if r.get("controller")), None)
+        uid = next((r["uid"] for r in owner_references_of(pod) if r.get("controller")), None)
         (more if uid in seen else first).append(pod)
         if uid is not None:
             seen.add(uid)
     return first + more
 
 
-def _exemption(namespace: str, policy: Policy, labels: Object, default: Policy) -> list[str]:
+def _exemption(namespace: str, policy: Policy, labels: Mapping[str, str], default: Policy) -> list[str]:
     if policy.is_open or policy == default:
         return []
     modes = {"enforce": policy.enforce, "audit": policy.audit, "warn": policy.warn}

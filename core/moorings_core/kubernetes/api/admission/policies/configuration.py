@@ -12,7 +12,7 @@ from moorings_core.kubernetes.api.admission.webhooks.configuration import is_exe
 from moorings_core.kubernetes.api.cache.collection import Change
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
 from moorings_core.kubernetes.api.offload import on_loop
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, name_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,7 +25,7 @@ class BoundPolicy:
     @property
     def name(self) -> str:
         """The name of the policy."""
-        return str(self.policy["metadata"]["name"])
+        return str(name_of(self.policy))
 
     @property
     def fails_closed(self) -> bool:
@@ -81,7 +81,7 @@ class PolicyConfiguration:
             for stored in self._bindings.select():
                 by_policy.setdefault(stored.object["spec"].get("policyName", ""), []).append(stored.object)
             policies = (stored.object for stored in self._policies.select())
-            self._known = [BoundPolicy(p, tuple(by_policy[n])) for p in policies if (n := p["metadata"]["name"]) in by_policy]
+            self._known = [BoundPolicy(p, tuple(by_policy[n])) for p in policies if (n := name_of(p)) in by_policy]
         return self._known
 
     def _may_name(self, configured: BoundPolicy, place: tuple[Operation, Resource, str]) -> bool:

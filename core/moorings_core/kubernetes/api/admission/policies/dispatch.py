@@ -10,7 +10,7 @@ from moorings_core.kubernetes.api.admission.attributes import Attributes, Operat
 from moorings_core.kubernetes.api.admission.matching import Match, namespace_of
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Key, Object, Resource
+from moorings_core.ports.objects import Key, Object, Resource, labels_of
 
 from .configuration import BoundPolicy, PolicyConfiguration
 from .environment import Environment, Invocation
@@ -41,7 +41,7 @@ def parameters(policy: Object, binding: Object, namespace: str, cache: WatchCach
         found = [stored.object] if stored is not None else []
     elif reference.get("selector") is not None:
         selector = from_label_selector(reference["selector"])
-        found = [s.object for s in collection.select(home) if selector.matches(s.object["metadata"].get("labels") or {})]
+        found = [s.object for s in collection.select(home) if selector.matches(labels_of(s.object))]
     if not found and reference.get("parameterNotFoundAction") == "Deny":
         raise NotConfigured("no params found for policy binding with `Deny` parameterNotFoundAction")
     return found

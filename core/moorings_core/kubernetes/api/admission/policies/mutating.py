@@ -16,7 +16,7 @@ from moorings_core.kubernetes.api.patch import PatchDoesNotFit, PatchError, json
 from moorings_core.kubernetes.api.server_side_apply.field_paths import field_of
 from moorings_core.kubernetes.api.server_side_apply.object_merge import merge
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from .environment import Environment, Invocation
 from .expressions import CompiledExpression, CompiledPolicyCache, Evaluation, compile_rule
@@ -130,7 +130,7 @@ def _atomics(value: Any, schema: Schema | None, path: str) -> Iterator[str]:
 
 def _identity(invocation: Invocation) -> Identity:
     metadata = (invocation.parameter or {}).get("metadata") or {}
-    binding = invocation.binding["metadata"]["name"] if invocation.binding is not None else ""
+    binding = name_of(invocation.binding) if invocation.binding is not None else ""
     return invocation.configured.name, binding, f"{metadata.get('namespace', '')}/{metadata.get('name', '')}"
 
 
@@ -144,7 +144,7 @@ def _refusal(a: Attributes, problems: Sequence[tuple[Invocation, str, str]]) -> 
 def _text(invocation: Invocation, message: str) -> str:
     if invocation.binding is None:
         return f'policy "{invocation.configured.name}" denied request: {message}'
-    return f"policy '{invocation.configured.name}' with binding '{invocation.binding['metadata']['name']}' denied request: {message}"
+    return f"policy '{invocation.configured.name}' with binding '{name_of(invocation.binding)}' denied request: {message}"
 
 
 def _mutation(mutation: Object) -> CompiledExpression:

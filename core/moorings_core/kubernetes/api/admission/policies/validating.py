@@ -12,7 +12,7 @@ from moorings_core.base import cel
 from moorings_core.kubernetes.api.admission.attributes import Attributes
 from moorings_core.kubernetes.api.admission.match_conditions import ConditionFailed, conditions_hold
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from .environment import Environment, Invocation
 from .expressions import CompiledExpression, CompiledPolicyCache, Evaluation, compile_rule
@@ -82,7 +82,7 @@ def _evaluate(environment: Environment, invocation: Invocation, a: Attributes, v
 def _counted(invocation: Invocation, message: str, action: str) -> tuple[str, str, str, str]:
     """Return under which labels a failure is counted."""
     kind = next((kind for begin, kind in ERRORS.items() if begin in message), "invalid_error")
-    return invocation.configured.name, (invocation.binding or {})["metadata"]["name"], kind, action.lower()
+    return invocation.configured.name, name_of(invocation.binding or {}), kind, action.lower()
 
 
 def _failed(validation: CompiledExpression, evaluation: Evaluation) -> tuple[str, str] | None:
@@ -113,7 +113,7 @@ def _message(validation: CompiledExpression, expression: CompiledExpression | No
 def _decide(invocation: Invocation, index: int, message: str, reason: str, a: Attributes, verdicts: Verdicts) -> Sequence[str]:
     """Apply the binding's validationActions to a failure; return the action."""
     binding, name = invocation.binding or {}, invocation.configured.name
-    bound, actions = binding["metadata"]["name"], binding["spec"].get("validationActions") or ()
+    bound, actions = name_of(binding), binding["spec"].get("validationActions") or ()
     if "Deny" in actions:
         verdicts.denied.append((invocation, message, reason))
     if "Warn" in actions:
@@ -138,7 +138,7 @@ def _annotate(invocation: Invocation, annotation: CompiledExpression, evaluation
 
 
 def _refusal(a: Attributes, invocation: Invocation, message: str, reason: str) -> ApiError:
-    bound = f" with binding '{invocation.binding['metadata']['name']}'" if invocation.binding is not None else ""
+    bound = f" with binding '{name_of(invocation.binding)}'" if invocation.binding is not None else ""
     text = f"ValidatingAdmissionPolicy '{invocation.configured.name}'{bound} denied request: {message}"
     refused, reason = a.forbidden(text), reason or "Invalid"
     details = {**refused.details, "causes": [{"message": text}]}

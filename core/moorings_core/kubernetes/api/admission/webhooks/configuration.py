@@ -12,7 +12,7 @@ from moorings_core.kubernetes.api.admission.matching import GROUP, Equivalents, 
 from moorings_core.kubernetes.api.cache.collection import Change
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
 from moorings_core.kubernetes.api.offload import on_loop
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, name_of
 
 if TYPE_CHECKING:
     from moorings_core.kubernetes.api.admission.match_conditions import MatchCondition
@@ -106,7 +106,7 @@ def _conditions(given: Sequence[Object] | None) -> tuple[MatchCondition, ...]:
 
 
 def _hooks(configuration: Object) -> list[Webhook]:
-    name = configuration["metadata"]["name"]
+    name = name_of(configuration)
     return [
         Webhook(
             configuration=name,

@@ -18,7 +18,7 @@ from moorings_core.kubernetes.apis.core.workload import (
     validate_not_negative_fields,
     validate_selector_and_template,
 )
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 SPEC = Path("spec")
 IMMUTABLE = "field is immutable"
@@ -26,10 +26,10 @@ PARTITION: Mapping[str, int | None] = {"Partition": 0, "MaxUnavailable": None}
 
 
 def validate(obj: Object) -> list[FieldError]:
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     found = _stateful_ways(spec)
     for i, claim in enumerate(spec.get("volumeClaimTemplates") or ()):
-        found += claim_spec(claim.get("spec") or {}, (SPEC / "volumeClaimTemplates").at(i) / "spec")
+        found += claim_spec(spec_of(claim), (SPEC / "volumeClaimTemplates").at(i) / "spec")
     found += validate_not_negative_fields(spec, "replicas", "minReadySeconds")
     if (spec.get("ordinals") or {}).get("start", 0) < 0:
         found.append(invalid(SPEC / "ordinals.start", spec["ordinals"]["start"], "must be greater than or equal to 0"))
@@ -41,7 +41,7 @@ def validate(obj: Object) -> list[FieldError]:
 def _as_made(spec: Object) -> Object:
     """Return a spec whose template is as the controller makes pods of it: named by itself, with the volumes that it claims."""
     template = spec.get("template") or {}
-    pod = {k: v for k, v in (template.get("spec") or {}).items() if k not in ("hostname", "subdomain")}
+    pod = {k: v for k, v in spec_of(template).items() if k not in ("hostname", "subdomain")}
     claimed = [(claim.get("metadata") or {}).get("name", "") for claim in spec.get("volumeClaimTemplates") or ()]
     volumes = [{"name": name, "persistentVolumeClaim": {"claimName": name}} for name in dict.fromkeys(claimed)]
     pod["volumes"] = [*volumes, *(v for v in pod.get("volumes") or () if v.get("name", "") not in claimed)]

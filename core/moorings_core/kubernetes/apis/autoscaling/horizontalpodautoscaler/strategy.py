@@ -9,7 +9,7 @@ from moorings_core.base.scheme.conversion.autoscalers import DEFAULT_UTILIZATION
 from moorings_core.kubernetes.apis.autoscaling.horizontalpodautoscaler.columns import AUTOSCALER
 from moorings_core.kubernetes.apis.autoscaling.horizontalpodautoscaler.validation import validate, validate_status_update
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, spec_of
 
 
 def set_defaults(obj: Object) -> None:
@@ -41,9 +41,9 @@ def set_version_1_defaults(autoscaler: Object) -> None:
 
 def as_decoded(autoscaler: Object) -> Object:
     """Return an autoscaler of version 1 with its target."""
-    if autoscaler.get("apiVersion") != "autoscaling/v1" or METRICS in (autoscaler["metadata"].get("annotations") or {}):
+    if autoscaler.get("apiVersion") != "autoscaling/v1" or METRICS in annotations_of(autoscaler):
         return autoscaler
-    return {**autoscaler, "spec": {"targetCPUUtilizationPercentage": DEFAULT_UTILIZATION, **(autoscaler.get("spec") or {})}}
+    return {**autoscaler, "spec": {"targetCPUUtilizationPercentage": DEFAULT_UTILIZATION, **spec_of(autoscaler)}}
 
 
 STRATEGY = Strategy(

@@ -14,7 +14,7 @@ from moorings_core.base.scheme.validation.resource_names import container_resour
 from moorings_core.base.values import names
 from moorings_core.base.values.quantity import parse
 from moorings_core.kubernetes.apis.core.pod.validation.resource_requirements import not_negative
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of, status_of
 
 SPEC = Path("spec")
 MAX_WINDOW_SECONDS = 3600
@@ -30,7 +30,7 @@ def validate(obj: Object) -> list[FieldError]:
     """Validate an autoscaler, as one of the version that is kept."""
     if obj.get("apiVersion") == FIRST.api_version:
         obj = to_second(obj)
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     least, most = spec.get("minReplicas"), spec.get("maxReplicas", 0)
     found: list[FieldError] = []
     if least is not None and most < least:
@@ -190,7 +190,7 @@ METRICS: dict[str, Callable[[Object, Path], list[FieldError]]] = {
 
 
 def validate_status_update(new: Object, old: Object) -> list[FieldError]:
-    status, path = new.get("status") or {}, Path("status")
+    status, path = status_of(new), Path("status")
     counted = [((path / "conditions").at(i) / "observedGeneration", c) for i, c in enumerate(status.get("conditions") or ())]
     counts = [(where, condition.get("observedGeneration") or 0) for where, condition in counted]
     counts += [(path / field, status.get(field) or 0) for field in ("currentReplicas", "desiredReplicas")]

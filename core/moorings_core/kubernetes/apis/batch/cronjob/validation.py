@@ -10,7 +10,7 @@ from moorings_core.kubernetes.apis.batch.cronjob import schedule_validation
 from moorings_core.kubernetes.apis.batch.job.validation import job_spec
 from moorings_core.kubernetes.apis.core.pod.validation.scheduling import shown_selector
 from moorings_core.kubernetes.apis.core.workload import validate_not_negative
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 SPEC = Path("spec")
 CONCURRENCY = ("Allow", "Forbid", "Replace")
@@ -18,12 +18,12 @@ MAX_CRON_NAME_LENGTH = 52
 
 
 def validate(obj: Object) -> list[FieldError]:
-    spec, name = obj.get("spec") or {}, obj["metadata"].get("name", "")
+    spec, name = spec_of(obj), obj["metadata"].get("name", "")
     found = _when(spec)
     if spec.get("concurrencyPolicy") not in CONCURRENCY:
         policy, where = spec.get("concurrencyPolicy", ""), SPEC / "concurrencyPolicy"
         found.append(not_supported(where, policy, CONCURRENCY) if policy else required(where))
-    job, path = (spec.get("jobTemplate") or {}).get("spec") or {}, SPEC / "jobTemplate" / "spec"
+    job, path = spec_of(spec.get("jobTemplate") or {}), SPEC / "jobTemplate" / "spec"
     found += job_spec(job, path)
     if job.get("selector") is not None:
         found.append(invalid(path / "selector", shown_selector(job["selector"]), "`selector` will be auto-generated"))

@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator, Mapping
 
 from moorings_core.base.scheme.field_errors import FieldError, Path, duplicate, invalid, omitted, required
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of, status_of
 
 STATUS = Path("status")
 CONDITIONS = STATUS / "conditions"
@@ -20,7 +20,7 @@ TERMINAL = ("Failed", "Complete", "FailureTarget")
 
 def validate_status_update(new: Object, old: Object) -> list[FieldError]:
     """Validate the status of a Job that replaces another."""
-    spec, after, before = new.get("spec") or {}, new.get("status") or {}, old.get("status") or {}
+    spec, after, before = spec_of(new), status_of(new), status_of(old)
     changed = {field for field in after.keys() | before.keys() if after.get(field) != before.get(field)}
     return [
         *_counts(after),

@@ -15,7 +15,7 @@ from moorings_core.kubernetes.apis.common_columns import SELECTOR_COLUMN, contai
 from moorings_core.kubernetes.apis.core.pod.warnings.pod import of_template
 from moorings_core.kubernetes.apis.core.workload import is_changed, warnings_about_name
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of
 
 MANY_COMPLETIONS = 100_000
 MANY_AT_ONCE = 10_000
@@ -79,7 +79,7 @@ CONTROLLER_UID = "batch.kubernetes.io/controller-uid"
 def prepare_for_create(job: Object) -> None:
     _select_own_pods(job)
     job_labels(job)
-    job["metadata"]["labels"] = dict(job["metadata"].get("labels") or {})
+    job["metadata"]["labels"] = dict(labels_of(job))
 
 
 def _select_own_pods(job: Object) -> None:

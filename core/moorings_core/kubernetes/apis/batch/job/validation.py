@@ -27,7 +27,7 @@ from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.core.pod.validation.pod import template
 from moorings_core.kubernetes.apis.core.pod.validation.scheduling import shown_selector
 from moorings_core.kubernetes.apis.core.workload import template_labels, validate_immutable_selector, validate_not_negative
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of, status_of
 
 SPEC = Path("spec")
 ONCE = ("OnFailure", "Never")
@@ -60,7 +60,7 @@ def validate_update(new: Object, old: Object) -> list[FieldError]:
 
 def _whole_job(obj: Object, *, new: bool) -> list[FieldError]:
     """Validate a Job; new: its selector has to be the one that the server makes."""
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     selector = spec.get("selector")
     wrong = label_selector(selector, SPEC / "selector")
     found = (_own_selector(obj) if new and not wrong and selector is not None else []) + job_spec(spec, SPEC)
@@ -92,7 +92,7 @@ def _own_selector(job: Object) -> list[FieldError]:
 
 def _long_names(job: Object) -> list[FieldError]:
     """Validate the name of an indexed Job: its last pod's name has to be valid, too."""
-    spec, name = job.get("spec") or {}, job["metadata"].get("name", "")
+    spec, name = spec_of(job), job["metadata"].get("name", "")
     count = spec.get("completions") or 0
     last = f"{name}-{count - 1}"
     if spec.get("completionMode") != "Indexed" or count <= 0 or not names.label(last):
@@ -166,7 +166,7 @@ def _indexed(spec: Object, path: Path) -> list[FieldError]:
 def _failures(policy: Object, spec: Object, path: Path) -> list[FieldError]:
     rules, where = policy.get("rules") or (), path / "rules"
     found = [too_many(where, len(rules), MAX_RULES)] if len(rules) > MAX_RULES else []
-    pod = (spec.get("template") or {}).get("spec") or {}
+    pod = spec_of(spec.get("template") or {})
     containers = {c.get("name", "") for field in ("containers", "initContainers") for c in pod.get(field) or ()}
     for i, rule in enumerate(rules):
         place, action, codes, patterns = where.at(i), rule.get("action", ""), rule.get("onExitCodes"), rule.get("onPodConditions") or ()
@@ -275,7 +275,7 @@ def _index(text: str, completions: int) -> int:
 def check_run_to_completion(spec: Object, path: Path) -> list[FieldError]:
     """Validate the template of pods that run to an end."""
     given = spec.get("template") or {}
-    policy, where = (given.get("spec") or {}).get("restartPolicy"), path / "template"
+    policy, where = spec_of(given).get("restartPolicy"), path / "template"
     found = template(given, where, (*ONCE, "Always", ""))
     if policy in ("Always", "", None):
         found.append(required(where / "spec" / "restartPolicy", 'valid values: "OnFailure", "Never"'))
@@ -303,13 +303,13 @@ def _changed(new: Object, old: Object, *fields: str) -> list[FieldError]:
 
 def _is_settled(job: Object) -> bool:
     """Whether nothing of a Job's template may change: it runs, or has."""
-    return not job["spec"].get("suspend") or bool((job.get("status") or {}).get("startTime"))
+    return not job["spec"].get("suspend") or bool(status_of(job).get("startTime"))
 
 
 def _fixed_template(spec: Object) -> Object:
     """Return what of the template of a Job that has not begun may not change: all but where its pods may run, and what they take."""
     template: Object = spec.get("template") or {}
     free = ("nodeSelector", "affinity", "tolerations", "schedulingGates")
-    pod = {k: v for k, v in (template.get("spec") or {}).items() if k not in free}
+    pod = {k: v for k, v in spec_of(template).items() if k not in free}
     pod["containers"] = [{**c, "resources": {}} for c in pod.get("containers") or ()]
     return {"metadata": {}, "spec": pod}

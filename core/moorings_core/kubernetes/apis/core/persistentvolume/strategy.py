@@ -16,7 +16,7 @@ from moorings_core.base.scheme.warnings.node_labels import expressions
 from moorings_core.kubernetes.apis.common_columns import access_modes_column, phase_or_terminating
 from moorings_core.kubernetes.apis.core.persistentvolume.validation import validate, validate_update
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, status_of
 
 ANNOTATIONS = Path("metadata.annotations")
 CLASS = "volume.beta.kubernetes.io/storage-class"
@@ -40,7 +40,7 @@ def set_defaults(obj: Object) -> None:
 
 def warnings_on_write(new: Object, old: Object | None) -> list[str]:
     """Return the warnings about a PersistentVolume."""
-    spec, annotations = new["spec"], new["metadata"].get("annotations") or {}
+    spec, annotations = new["spec"], annotations_of(new)
     said = [f"{ANNOTATIONS.at(key)}: {words}" for key, words in _ANNOTATIONS if key in annotations]
     if spec.get("persistentVolumeReclaimPolicy") == "Recycle":
         words = "The Recycle reclaim policy is deprecated. Instead, the recommended approach is to use dynamic provisioning."
@@ -62,7 +62,7 @@ def initial_status(volume: Object) -> Object:
 
 def prepare_for_status_update(new: Object, old: Object) -> None:
     """Set lastPhaseTransitionTime of a volume, where the client does not."""
-    status, before, field = new.setdefault("status", {}), old.get("status") or {}, "lastPhaseTransitionTime"
+    status, before, field = new.setdefault("status", {}), status_of(old), "lastPhaseTransitionTime"
     if status.get("phase") == before.get("phase"):
         if before.get(field) is not None:
             status.setdefault(field, before[field])

@@ -15,7 +15,7 @@ from moorings_core.base.values import names
 from moorings_core.base.values.quantity import parse
 from moorings_core.kubernetes.apis.core.persistentvolume.sources import SOURCES, source
 from moorings_core.kubernetes.apis.core.persistentvolumeclaim.validation import positive, validate_access_modes, validate_class_name
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 SPEC = Path("spec")
 VOLUME_MODES = ("Block", "Filesystem")
@@ -24,7 +24,7 @@ POLICIES = ("Delete", "Recycle", "Retain")
 
 
 def validate(obj: Object) -> list[FieldError]:
-    return volume_spec(obj.get("spec") or {}, SPEC, obj["metadata"].get("name", ""))
+    return volume_spec(spec_of(obj), SPEC, obj["metadata"].get("name", ""))
 
 
 def volume_spec(spec: Object, path: Path, name: str) -> list[FieldError]:

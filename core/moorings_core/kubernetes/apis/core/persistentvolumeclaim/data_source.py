@@ -5,7 +5,7 @@ Source: upstream's pkg/api/persistentvolumeclaim (KEP 1495).
 
 from __future__ import annotations
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 OLD = "dataSource"
 NEW = "dataSourceRef"
@@ -14,7 +14,7 @@ BY_OLD_CLIENTS = (("", "PersistentVolumeClaim"), ("snapshot.storage.k8s.io", "Vo
 
 def normalize_data_sources(claim: Object, old: Object | None) -> None:
     """Copy either field to the other, in place; a `dataSource` of old clients is dropped if it is neither a claim nor a snapshot."""
-    spec, before = claim.get("spec") or {}, (old or {}).get("spec") or {}
+    spec, before = spec_of(claim), spec_of(old or {})
     if (spec.get(NEW) or {}).get("namespace") and before.get(NEW) is None:  # of another namespace: a feature that is off
         del spec[NEW]
     source = spec.get(OLD)

@@ -15,7 +15,7 @@ from moorings_core.kubernetes.apis.common_columns import access_modes_column, ph
 from moorings_core.kubernetes.apis.core.persistentvolumeclaim import data_source
 from moorings_core.kubernetes.apis.core.persistentvolumeclaim.validation import validate, validate_status_update, validate_update
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, status_of
 
 SPEC = Path("spec")
 ANNOTATIONS = Path("metadata.annotations")
@@ -32,7 +32,7 @@ def set_defaults(obj: Object) -> None:
 
 def warnings_on_write(new: Object, old: Object | None) -> list[str]:
     """Return the warnings about a PersistentVolumeClaim."""
-    annotated = CLASS in (new["metadata"].get("annotations") or {})
+    annotated = CLASS in annotations_of(new)
     return [f"{ANNOTATIONS.at(CLASS)}: {_CLASS_WORDS}"] * annotated + claim_spec(new["spec"], SPEC)
 
 
@@ -45,7 +45,7 @@ def claim_spec(spec: Object, path: Path) -> list[str]:
 def _claim_capacity(claim: Object, _: datetime.datetime) -> str:
     if not claim["spec"].get("volumeName"):
         return ""
-    return str(((claim.get("status") or {}).get("capacity") or {}).get("storage", "0"))
+    return str((status_of(claim).get("capacity") or {}).get("storage", "0"))
 
 
 STRATEGY = Strategy(

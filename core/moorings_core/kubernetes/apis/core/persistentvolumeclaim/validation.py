@@ -15,7 +15,7 @@ from moorings_core.base.scheme.validation.selectors_tolerations import label_sel
 from moorings_core.base.values import names
 from moorings_core.base.values.names import is_native
 from moorings_core.base.values.quantity import compare, parse
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of, status_of
 
 SPEC = Path("spec")
 MODES = ("ReadOnlyMany", "ReadWriteMany", "ReadWriteOnce", "ReadWriteOncePod")
@@ -24,7 +24,7 @@ IMMUTABLE = "field is immutable"
 
 
 def validate(obj: Object) -> list[FieldError]:
-    return claim_spec(obj.get("spec") or {}, SPEC)
+    return claim_spec(spec_of(obj), SPEC)
 
 
 def claim_spec(spec: Object, path: Path) -> list[FieldError]:
@@ -81,7 +81,7 @@ FIXED = "spec is immutable after creation except resources.requests and volumeAt
 
 
 def validate_update(new: Object, old: Object) -> list[FieldError]:
-    after, before, status = new["spec"], old["spec"], old.get("status") or {}
+    after, before, status = new["spec"], old["spec"], status_of(old)
     bound = status.get("phase") == "Bound"
     free = {"volumeAttributesClassName", "resources"} if bound else set[str]()
     if not before.get("volumeName") or is_switched(new, old):
@@ -130,7 +130,7 @@ RESIZES = (
 
 
 def validate_status_update(new: Object, old: Object) -> list[FieldError]:
-    status, path = new.get("status") or {}, Path("status")
+    status, path = status_of(new), Path("status")
     found: list[FieldError] = []
     for name, state in (status.get("allocatedResourceStatuses") or {}).items():
         where = path / "allocatedResourceStatuses"

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from moorings_core.kubernetes.apis.core.pod import disabled_fields
 from moorings_core.kubernetes.apis.core.pod.image_pull_policy import pull_policy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 DEFAULT_MODE = 0o644
 TOKEN_SECONDS = 3600
@@ -43,7 +43,7 @@ def set_defaults(obj: Object) -> None:
     spec = obj.setdefault("spec", {})
     pod_spec(spec)
     spec.setdefault("enableServiceLinks", True)
-    status = obj.get("status") or {}
+    status = status_of(obj)
     if status.get("podIP") and not status.get("podIPs"):
         status["podIPs"] = [{"ip": status["podIP"]}]
     if spec["terminationGracePeriodSeconds"] < 0:

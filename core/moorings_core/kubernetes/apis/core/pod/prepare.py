@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 
 from moorings_core.base.component_helpers.security_profiles import fill_app_armor
 from moorings_core.kubernetes.apis.core.pod import pod_level_resources
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, labels_of, spec_of
 
 KINDS = ("podAffinity", "podAntiAffinity")
 HARD = "requiredDuringSchedulingIgnoredDuringExecution"
@@ -17,7 +17,7 @@ KEYS = {"matchLabelKeys": "In", "mismatchLabelKeys": "NotIn"}
 
 def prepare_for_create(pod: Object) -> None:
     """Resolve matchLabelKeys and mismatchLabelKeys, and set the AppArmor profiles and default resources of the containers."""
-    spec, labels = pod.get("spec") or {}, pod["metadata"].get("labels") or {}
+    spec, labels = spec_of(pod), labels_of(pod)
     if spec.get("affinity"):
         spec["affinity"] = _neighbours(spec["affinity"], labels)
     if spec.get("topologySpreadConstraints"):

@@ -17,7 +17,7 @@ from moorings_core.kubernetes.apis.core.pod.validation.pod import validate
 from moorings_core.kubernetes.apis.core.pod.warnings import pod
 from moorings_core.kubernetes.apis.core.pod.warnings.pod import of_given_pod, of_pod
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 DEFAULT_GRACE = 30
 
@@ -42,7 +42,7 @@ def _gated(pod: Object) -> Object:
 
 def prepare_for_status_update(new: Object, old: Object) -> None:
     """Keep what a node may leave out of a pod's status, and keep podIP and podIPs the same."""
-    status, before = new.setdefault("status", {}), old.get("status") or {}
+    status, before = new.setdefault("status", {}), status_of(old)
     for field in ("qosClass", "resourceClaimStatuses", "extendedResourceClaimStatus", "nodeAllocatableResourceClaimStatuses"):
         if not status.get(field) and before.get(field):
             status[field] = before[field]

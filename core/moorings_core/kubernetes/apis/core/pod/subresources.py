@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from moorings_core.base.component_helpers.qos import qos_class
 from moorings_core.base.scheme.field_errors import FieldError, Path, forbidden, invalid
 from moorings_core.kubernetes.apis.core.pod import pod_level_resources
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, status_of
 
 RESIZABLE = ("cpu", "memory")
 METADATA = ("labels", "annotations", "finalizers", "ownerReferences")
@@ -61,13 +61,13 @@ def _merged(asked: Sequence[Object], old: Sequence[Object]) -> list[Object]:
 
 
 def _resize(new: Object, old: Object) -> list[FieldError]:
-    if MIRROR in (old["metadata"].get("annotations") or {}):
+    if MIRROR in annotations_of(old):
         return [forbidden("", "static pods cannot be resized")]
     if (old["spec"].get("os") or {}).get("name") == "windows":
         return [forbidden("", "windows pods cannot be resized")]
     found = []
     if qos_class(new) != qos_class(old):
-        shown = (new.get("status") or {}).get("qosClass", "")
+        shown = status_of(new).get("qosClass", "")
         found.append(invalid(SPEC, shown, "Pod QOS Class may not change as a result of resizing"))
     if not _node_resizes(old):
         found.append(forbidden(SPEC, "Pod running on node without support for resize"))
@@ -78,7 +78,7 @@ def _resize(new: Object, old: Object) -> list[FieldError]:
 
 def _node_resizes(pod: Object) -> bool:
     """A node that supports resizing reports the resources of its running containers."""
-    statuses = (pod.get("status") or {}).get("containerStatuses") or ()
+    statuses = status_of(pod).get("containerStatuses") or ()
     running = next((s for s in statuses if "running" in (s.get("state") or {})), None)
     return running is None or running.get("resources") is not None
 
@@ -152,7 +152,7 @@ def _without_resizable(resources: Mapping[str, Object]) -> Object:
 
 def _ephemeral(new: Object, old: Object) -> list[FieldError]:
     path = SPEC / "ephemeralContainers"
-    if MIRROR in (old["metadata"].get("annotations") or {}):
+    if MIRROR in annotations_of(old):
         return [forbidden("", "static pods do not support ephemeral containers")]
     given = {c.get("name"): c for c in new["spec"].get("ephemeralContainers") or ()}
     found: list[FieldError] = []

@@ -14,7 +14,7 @@ from moorings_core.kubernetes.apis.core.service.validation import (
     validate_update,
 )
 from moorings_core.kubernetes.apis.strategy import Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 
 def set_defaults(obj: Object) -> None:
@@ -39,7 +39,7 @@ def set_defaults(obj: Object) -> None:
         spec.setdefault("externalTrafficPolicy", "Cluster")
     if kind == "LoadBalancer":
         spec.setdefault("allocateLoadBalancerNodePorts", True)
-        for ingress in ((obj.get("status") or {}).get("loadBalancer") or {}).get("ingress") or ():
+        for ingress in (status_of(obj).get("loadBalancer") or {}).get("ingress") or ():
             if ingress.get("ip"):
                 ingress.setdefault("ipMode", "VIP")
 

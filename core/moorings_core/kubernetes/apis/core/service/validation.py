@@ -15,7 +15,7 @@ from moorings_core.base.scheme.validation.legacy_ips import reachable
 from moorings_core.base.scheme.validation.metadata import check_labels
 from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.core.service.address_validation import check_addresses, check_families_update, check_update, is_headless
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of, status_of
 
 SPEC = Path("spec")
 TYPES = ("ClusterIP", "ExternalName", "LoadBalancer", "NodePort")
@@ -33,7 +33,7 @@ ONLY_BALANCED = "may only be used when `type` is 'LoadBalancer'"
 
 def validate(obj: Object) -> list[FieldError]:
     """Validate a Service in itself."""
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     found = _kind(spec)
     found += _ports(spec.get("ports") or ())
     found += check_labels(spec.get("selector") or {}, SPEC / "selector")
@@ -66,7 +66,7 @@ def validate_update(new: Object, old: Object) -> list[FieldError]:
 
 def validate_status_update(new: Object, old: Object) -> list[FieldError]:
     """Validate the status that a load balancer has written."""
-    ingress = ((new.get("status") or {}).get("loadBalancer") or {}).get("ingress") or []
+    ingress = (status_of(new).get("loadBalancer") or {}).get("ingress") or []
     if ingress and new["spec"].get("type") != "LoadBalancer":
         return [forbidden(INGRESS, "may only be used when `spec.type` is 'LoadBalancer'")]
     return [error for i, each in enumerate(ingress) for error in _ingress(each, INGRESS.at(i))]

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from moorings_core.base.scheme.field_errors import Path
 from moorings_core.base.scheme.warnings.addresses import address, cidr
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, status_of
 
 SPEC = Path("spec")
 STATUS = Path("status")
@@ -18,7 +18,7 @@ TOPOLOGY = "service.kubernetes.io/topology-mode"
 def warnings_on_write(new: Object, old: Object | None) -> list[str]:
     """Return the warnings about a Service."""
     spec, said = new["spec"], []
-    if HINTS in (new["metadata"].get("annotations") or {}):
+    if HINTS in annotations_of(new):
         said.append(f"annotation {HINTS} is deprecated, please use {TOPOLOGY} instead")
     headless, external = spec.get("clusterIP") == "None" and spec.get("type") == "ClusterIP", spec.get("type") == "ExternalName"
     if not external:
@@ -51,6 +51,6 @@ def _has_affinity(spec: Object) -> bool:
 
 def balanced(new: Object) -> list[str]:
     """Return the warnings about the status of what has a load balancer: a Service or an Ingress."""
-    given = ((new.get("status") or {}).get("loadBalancer") or {}).get("ingress") or ()
+    given = (status_of(new).get("loadBalancer") or {}).get("ingress") or ()
     path = STATUS / "loadBalancer" / "ingress"
     return [text for i, each in enumerate(given) if each.get("ip") for text in address(path.at(i), each["ip"])]

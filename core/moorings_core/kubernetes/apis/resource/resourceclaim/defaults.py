@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 
 def set_defaults(obj: Object) -> None:
-    set_claim_spec_defaults(obj.get("spec") or {})
+    set_claim_spec_defaults(spec_of(obj))
 
 
 def set_claim_spec_defaults(spec: Object) -> None:

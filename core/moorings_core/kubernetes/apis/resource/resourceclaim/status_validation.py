@@ -17,7 +17,7 @@ from moorings_core.base.scheme.validation.selectors_tolerations import node_sele
 from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.resource import devices
 from moorings_core.kubernetes.apis.resource.resourceclaim.validation import references, request_names
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of, status_of
 
 STATUS = Path("status")
 ALLOCATION = STATUS / "allocation"
@@ -36,7 +36,7 @@ Identity = tuple[str, str, str, str]
 
 def validate_status_update(new: Object, old: Object) -> list[FieldError]:
     """Validate the status of a claim that replaces another."""
-    after, before = new.get("status") or {}, old.get("status") or {}
+    after, before = status_of(new), status_of(old)
     allocation, consumers, path = after.get("allocation"), after.get("reservedFor") or [], STATUS / "reservedFor"
     found: list[FieldError] = []
     if len(consumers) <= MAX_CONSUMERS:
@@ -51,7 +51,7 @@ def validate_status_update(new: Object, old: Object) -> list[FieldError]:
     elif "deletionTimestamp" in new["metadata"] and any(each not in (before.get("reservedFor") or []) for each in consumers):
         text = "new entries may not be added while `deallocationRequested` or `deletionTimestamp` are set"
         found.append(forbidden(path, text))
-    known = request_names((new.get("spec") or {}).get("devices") or {})
+    known = request_names(spec_of(new).get("devices") or {})
     if allocation is not None and before.get("allocation") is None:
         found += _allocation(allocation, ALLOCATION, known)
     return found + declarative.mark_late(_declared(after, before))

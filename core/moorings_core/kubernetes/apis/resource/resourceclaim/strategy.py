@@ -12,11 +12,11 @@ from moorings_core.kubernetes.apis.resource.resourceclaim.defaults import set_de
 from moorings_core.kubernetes.apis.resource.resourceclaim.status_validation import validate_status_update
 from moorings_core.kubernetes.apis.resource.resourceclaim.validation import validate, validate_update
 from moorings_core.kubernetes.apis.strategy import ALL_METADATA, Strategy
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, status_of
 
 
 def _claim_state(claim: Object, _: datetime.datetime) -> str:
-    status, gone = claim.get("status") or {}, "deletionTimestamp" in claim["metadata"]
+    status, gone = status_of(claim), "deletionTimestamp" in claim["metadata"]
     words = ["deleted"] if gone else []
     if not status.get("allocation"):
         return ",".join(words or ["pending"])

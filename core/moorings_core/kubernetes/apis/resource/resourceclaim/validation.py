@@ -12,7 +12,7 @@ from moorings_core.base.scheme.validation import declarative
 from moorings_core.base.scheme.validation.formats import named, needed
 from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.resource import devices
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 GROUP = "resource.k8s.io"
 SPEC = Path("spec")
@@ -28,7 +28,7 @@ Names = dict[str, set[str]]
 
 
 def validate(obj: Object) -> list[FieldError]:
-    return validate_claim_spec(obj.get("spec") or {}, SPEC)
+    return validate_claim_spec(spec_of(obj), SPEC)
 
 
 def validate_claim_spec(spec: Object, path: Path) -> list[FieldError]:

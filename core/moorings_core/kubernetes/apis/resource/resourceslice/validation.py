@@ -16,7 +16,7 @@ from moorings_core.base.scheme.validation.selectors_tolerations import node_sele
 from moorings_core.base.values import names
 from moorings_core.base.values.quantity import parse, render
 from moorings_core.kubernetes.apis.resource import devices
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 GROUP = "resource.k8s.io"
 SPEC = Path("spec")
@@ -44,10 +44,10 @@ IMMUTABLE = "field is immutable"
 
 
 def validate_slice(obj: Object, old: Object | None = None) -> list[FieldError]:
-    spec = obj.get("spec") or {}
+    spec = spec_of(obj)
     listed, sets = spec.get("devices"), spec.get("sharedCounters")
     found = driver_name(spec.get("driver") or "", SPEC / "driver") + _pool(spec.get("pool") or {}, SPEC / "pool")
-    found += (_moved(spec, old.get("spec") or {}) if old is not None else []) + _place(spec)
+    found += (_moved(spec, spec_of(old)) if old is not None else []) + _place(spec)
     if listed is not None and sets is not None:
         found.append(invalid(SPEC, "", "only one of `sharedCounters` or `devices` is allowed"))
     found += _devices(listed or (), each=spec.get("perDeviceNodeSelection") is True)

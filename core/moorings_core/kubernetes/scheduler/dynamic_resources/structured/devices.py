@@ -6,7 +6,7 @@ from collections.abc import Hashable, Sequence
 from typing import NamedTuple
 
 from moorings_core.base.component_helpers.node_affinity import matches_node_selector
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from .capacity import nanos
 from .selectors import Selector, Verdict
@@ -71,5 +71,5 @@ def counters_of(sets: Sequence[Object], name_field: str) -> Counters:
 def reaches(place: Object, node: Object) -> bool:
     """Whether nodeName, allNodes or nodeSelector of a slice's spec or of a device includes a node."""
     if place.get("nodeName"):
-        return bool(place["nodeName"] == node["metadata"]["name"])
+        return bool(place["nodeName"] == name_of(node))
     return bool(place.get("allNodes")) or matches_node_selector(place.get("nodeSelector") or {}, node)

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, name_of
 
 from .devices import Counters, Device, PoolID, counters_of, reaches
 
@@ -50,7 +50,7 @@ class Pool:
     def __init__(self, id: PoolID, slices: Iterable[Object], rules: Iterable[Object] = ()) -> None:
         """rules: the specs of DeviceTaintRules."""
         self.id, own = id, [rule for rule in rules if selects_pool(rule, id)]
-        self._slices = [_Slice(id, each["spec"], own) for each in sorted(slices, key=lambda each: each["metadata"]["name"])]
+        self._slices = [_Slice(id, each["spec"], own) for each in sorted(slices, key=lambda each: name_of(each))]
         self._views: dict[tuple[tuple[_Slice, tuple[Device, ...]], ...], PoolView | None] = {}
 
     def view(self, node: Object) -> PoolView | None:

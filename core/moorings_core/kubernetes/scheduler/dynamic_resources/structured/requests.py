@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 from .devices import Device
 from .errors import AllocationError
@@ -38,7 +38,7 @@ class Alternative:
         self.count: int = given.get("count") or 1
         self.admin = bool(given.get("adminAccess"))
         self.capacity: Mapping[str, str] = (given.get("capacity") or {}).get("requests") or {}
-        owners = ((f"class {given['deviceClassName']}", device_class.get("spec") or {}), ("", given))
+        owners = ((f"class {given['deviceClassName']}", spec_of(device_class)), ("", given))
         self._selectors = [
             (owner, i, selector_of(each["cel"]["expression"]))
             for owner, spec in owners

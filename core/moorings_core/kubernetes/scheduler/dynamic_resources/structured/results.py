@@ -8,7 +8,7 @@ from __future__ import annotations
 import uuid
 from collections.abc import Sequence
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 from .assignment import Pick
 from .requests import Alternative
@@ -54,7 +54,7 @@ def _config(claim: Object, chosen: Sequence[Alternative]) -> list[Object]:
     of_classes = [
         {**each, "source": "FromClass", "requests": [user.name for user in users]}
         for users in by_class.values()
-        for each in (users[0].device_class.get("spec") or {}).get("config") or ()
+        for each in spec_of(users[0].device_class).get("config") or ()
     ]
     of_claim = [{**each, "source": "FromClaim"} for each in claim.get("config") or ()]
     return [scoped for each in (*of_classes, *of_claim) if (scoped := _scoped(each, chosen))]

@@ -5,12 +5,12 @@ Source: upstream's ValidatePodSpecificAnnotations, and the two functions that ho
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from moorings_core.base.component_helpers.security_profiles import APP_ARMOR, SECCOMP, SECCOMP_POD, each
 from moorings_core.base.scheme.field_errors import FieldError, Path, forbidden, invalid
 from moorings_core.kubernetes.apis.core.pod.validation.security_contexts import descending
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of
 
 MIRROR = "kubernetes.io/config.mirror"
 COST = "controller.kubernetes.io/pod-deletion-cost"
@@ -20,7 +20,7 @@ DEFAULTS = ("runtime/default", "docker/default")
 NAMES = {"Unconfined": ("unconfined",), "RuntimeDefault": DEFAULTS}
 
 
-def check(annotations: Object, spec: Object, path: Path) -> list[FieldError]:
+def check(annotations: Mapping[str, str], spec: Object, path: Path) -> list[FieldError]:
     """Validate the annotations of a pod or of a template."""
     if not annotations:
         return []
@@ -45,7 +45,7 @@ def check(annotations: Object, spec: Object, path: Path) -> list[FieldError]:
 
 def check_update(new: Object, old: Object) -> list[FieldError]:
     """Validate the annotations of an updated pod, and their changes."""
-    now, was = (side["metadata"].get("annotations") or {} for side in (new, old))
+    now, was = (annotations_of(side) for side in (new, old))
     if now == was:
         return []
     path, found = Path("metadata.annotations"), list[FieldError]()
@@ -56,7 +56,7 @@ def check_update(new: Object, old: Object) -> list[FieldError]:
     return found + check(now, new["spec"], path)
 
 
-def match(annotations: Object, spec: Object, path: Path) -> list[FieldError]:
+def match(annotations: Mapping[str, str], spec: Object, path: Path) -> list[FieldError]:
     """Return where an annotation and the field for the same say otherwise."""
     if not annotations:
         return []

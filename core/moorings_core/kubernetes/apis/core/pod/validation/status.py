@@ -11,7 +11,7 @@ from moorings_core.base.scheme.validation import legacy_ips
 from moorings_core.base.scheme.validation.formats import named, qualified
 from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.core.pod.validation import pod_annotations
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of, status_of
 
 STATUS = Path("status")
 OWN_CONDITIONS = ("PodScheduled", "Ready", "Initialized")
@@ -33,7 +33,7 @@ TAKEN_BACK = "may not be transitioned to non-terminated state"
 
 def validate_status_update(new: Object, old: Object) -> list[FieldError]:
     """Validate the status of a pod that replaces another."""
-    status, before, spec = new.get("status") or {}, old.get("status") or {}, new.get("spec") or {}
+    status, before, spec = status_of(new), status_of(old), spec_of(new)
     found = pod_annotations.check_update(new, old)
     found += _conditions(status.get("conditions") or (), STATUS / "conditions")
     found += _nominated(status.get("nominatedNodeName") or "", before.get("nominatedNodeName") or "", old)
@@ -41,7 +41,7 @@ def validate_status_update(new: Object, old: Object) -> list[FieldError]:
         found.append(invalid(STATUS / "observedGeneration", status["observedGeneration"], "must be a non-negative integer"))
     if (status.get("qosClass") or "") != (before.get("qosClass") or ""):
         found.append(invalid(STATUS / "qosClass", status.get("qosClass") or "", "field is immutable"))
-    found += check_transitions(status, before, old.get("spec") or {}, STATUS)
+    found += check_transitions(status, before, spec_of(old), STATUS)
     found += _claims(status.get("resourceClaimStatuses") or (), spec.get("resourceClaims") or ())
     if status.get("extendedResourceClaimStatus") is not None:
         found += _extended(status["extendedResourceClaimStatus"], spec, STATUS / "extendedResourceClaimStatus")
@@ -72,7 +72,7 @@ def _nominated(name: str, before: str, old: Object) -> list[FieldError]:
     if not name or name == before:
         return []
     found = named(name, STATUS / "nominatedNodeName", names.subdomain)
-    if (old.get("spec") or {}).get("nodeName"):
+    if spec_of(old).get("nodeName"):
         found.append(forbidden(STATUS / "nominatedNodeName", "may not be set on pods that are already bound to a node"))
     return found
 

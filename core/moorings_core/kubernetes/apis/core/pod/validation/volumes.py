@@ -12,7 +12,7 @@ from moorings_core.base.values.quantity import parse
 from moorings_core.kubernetes.apis.core.persistentvolume import sources
 from moorings_core.kubernetes.apis.core.persistentvolumeclaim.validation import claim_spec
 from moorings_core.kubernetes.apis.core.pod.validation import projected_volumes, security_contexts
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, spec_of
 
 PULL_POLICIES = ("Always", "IfNotPresent", "Never")
 Rule = Callable[[Object, Path], list[FieldError]]
@@ -85,7 +85,7 @@ def _ephemeral(source: Object, path: Path) -> list[FieldError]:
         return [required(where)]
     metadata, place = template.get("metadata") or {}, where / "metadata"
     found = check_annotations(metadata.get("annotations") or {}, place / "annotations")
-    return found + check_labels(metadata.get("labels") or {}, place / "labels") + claim_spec(template.get("spec") or {}, where / "spec")
+    return found + check_labels(metadata.get("labels") or {}, place / "labels") + claim_spec(spec_of(template), where / "spec")
 
 
 def _image(source: Object, path: Path) -> list[FieldError]:

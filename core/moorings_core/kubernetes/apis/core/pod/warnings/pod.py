@@ -11,7 +11,7 @@ from moorings_core.base.scheme.warnings.addresses import address
 from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.core.pod.warnings import containers
 from moorings_core.kubernetes.apis.core.pod.warnings.spec import of_spec
-from moorings_core.ports.objects import Object
+from moorings_core.ports.objects import Object, annotations_of, spec_of, status_of
 
 STATUS = Path("status")
 
@@ -20,7 +20,7 @@ def of_pod(new: Object, old: Object | None) -> list[str]:
     """Return the warnings about a new pod. Updates of pods are made by programs, which get no warnings."""
     if old is not None:
         return []
-    spec, annotations = new["spec"], new["metadata"].get("annotations") or {}
+    spec, annotations = new["spec"], annotations_of(new)
     return of_name(new, "the Pod's hostname") + of_spec(spec, annotations, "spec", "metadata.annotations", template=False)
 
 
@@ -39,7 +39,7 @@ def of_template(template: Object | None, path: str) -> list[str]:
     if not template:
         return []
     annotations = (template.get("metadata") or {}).get("annotations") or {}
-    return of_spec(template.get("spec") or {}, annotations, f"{path}.spec", f"{path}.metadata.annotations", template=True)
+    return of_spec(spec_of(template), annotations, f"{path}.spec", f"{path}.metadata.annotations", template=True)
 
 
 def of_name(obj: Object, used: str) -> list[str]:
@@ -51,6 +51,6 @@ def of_name(obj: Object, used: str) -> list[str]:
 
 def pod(new: Object) -> list[str]:
     """Return the warnings about a pod's status."""
-    status = new.get("status") or {}
+    status = status_of(new)
     lists = ((STATUS / field, status.get(field) or ()) for field in ("podIPs", "hostIPs"))
     return [text for path, given in lists for i, each in enumerate(given) for text in address(path.at(i) / "ip", each.get("ip") or "")]
