@@ -35,9 +35,10 @@ help:  ## list the targets
 unit: python  ## run the quick unit tests; needs neither root nor containers
 	@python -m tests.gates unit
 
-lint:  ## run ruff, mypy --strict and import-linter
+lint:  ## run ruff, our own style rules, mypy --strict and import-linter
 	@ruff check .
 	@ruff format --check -q .
+	@python -m tests.gates.style
 	@mypy
 	@lint-imports --no-cache --no-logo
 
