@@ -1,7 +1,5 @@
 """Whether `machines.allowFrom` can admit anybody. The user's public address is unknown, because only a third party could tell it."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from ipaddress import IPv4Network

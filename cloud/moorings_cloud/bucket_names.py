@@ -1,7 +1,5 @@
 """What the clouds' buckets for backups have in common. The name carries the cluster's UID, so it can't be guessed and taken beforehand."""
 
-from __future__ import annotations
-
 import re
 import uuid
 from collections.abc import Iterable, Iterator

@@ -3,8 +3,6 @@
 Sources: cloud-init's module reference (users and groups, write files, scripts per boot) and its tools/write-ssh-key-fingerprints.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Which nodes load balancers leave out, those of clouds and `metal`. Pure."""
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Object, labels_of, spec_of
 
 LABEL = "node.kubernetes.io/exclude-from-external-load-balancers"

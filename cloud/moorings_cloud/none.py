@@ -1,7 +1,5 @@
 """The cloud backend `none`: Services of type LoadBalancer stay pending."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

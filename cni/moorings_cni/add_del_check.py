@@ -1,7 +1,5 @@
 """CNI operations (ADD, DEL, CHECK, GC, STATUS, VERSION): executed with `Network`, answered in the runtime's version."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Mapping

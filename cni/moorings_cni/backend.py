@@ -1,7 +1,5 @@
 """The class behind the entry points: the CNI server, which all transports of this package share, and one transport."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -5,8 +5,6 @@ the pod's own. A sender that has its queue at its own end is slowed down instead
 needed. A pod with NET_ADMIN can remove its own end's; CHECK reports that.
 """
 
-from __future__ import annotations
-
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Request
 from moorings_core.kernel.rtnetlink.qdiscs import TokenBucket, put_bucket

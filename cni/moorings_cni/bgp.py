@@ -5,8 +5,6 @@ long as there is one. Sessions and the process are in moorings_core.network.bird
 Source: BIRD 2 user guide, Kernel (learn, graceful restart).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from ipaddress import ip_network

@@ -4,8 +4,6 @@ Source: containernetworking/cni CONVENTIONS.md. Where several say it, runtimeCon
 CNI_ARGS. In runtimeConfig capitals do not count: containerd writes HostPort, and plugins in Go take it for hostPort.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from ipaddress import ip_interface, ip_network

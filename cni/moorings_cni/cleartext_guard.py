@@ -4,8 +4,6 @@ The transport's blackhole routes cover the peers that it knows. These rules are 
 cover the time after a reboot in which there are no such routes. They are part of the table of `nat_rules`, and use its sets.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from ipaddress import ip_network

@@ -4,8 +4,6 @@ Data: the node's own Node object (pod ranges), all Nodes (addresses that are ins
 and nftables elements out. Which transport carries traffic to other nodes is decided by `swaps.network`.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress

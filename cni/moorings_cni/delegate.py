@@ -3,8 +3,6 @@
 Source: containernetworking/cni SPEC.md, section 4. The name may be any that CNI_PATH has, but no path.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Mapping

@@ -5,8 +5,6 @@ a cloud backend's Lease names the node. Pods whose addresses have no holder are 
 while an agent of an earlier release runs, which may have the address without saying so.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from ipaddress import ip_address

@@ -1,7 +1,5 @@
 """Keeps a node's part of the egress addresses: Namespaces, Nodes and Leases in; rules, the tunnel, a Node annotation and Events out."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Iterable

@@ -1,7 +1,5 @@
 """What egress addresses mean for one node: nftables elements, the tunnel and Events. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from ipaddress import ip_address

@@ -4,8 +4,6 @@ A connection is marked at its first packet, on the pod's node and on the gateway
 a last chain drops what is about to leave with any address but one that this node holds, so a missing route or map element fails closed.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Collection, Mapping
 from ipaddress import ip_address

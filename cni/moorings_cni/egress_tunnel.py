@@ -5,8 +5,6 @@ pod traffic: they survive swaps, WireGuard encrypts them without any further all
 A frame's destination MAC names the egress address, so a gateway need not have heard of a pod before the pod's first packet.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import closing
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The CNI error object and its codes. Source: containernetworking/cni SPEC.md, section Error."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

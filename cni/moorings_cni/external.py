@@ -1,7 +1,5 @@
 """Backend `external`: another CNI plugin wires pods, and moorings keeps nothing of its pod network on the node."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ The limits apply from the narrowest to the widest, so a busy conversation does n
 the node's other pods. What exceeds a limit is counted by pod address. Source: nft(8), "SET STATEMENT" and "LOG STATEMENT".
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterator, Sequence
 

@@ -4,8 +4,6 @@ An accept in a table of our own cannot overrule that policy. The rules use only 
 refuse to work on the table. That is why flows of Services are recognized by a mark, which `nat_rules` sets around this chain.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base import problems

@@ -1,7 +1,5 @@
 """`moorings cni serve --from-cluster`: the pod network as the Helm chart runs it."""
 
-from __future__ import annotations
-
 import shutil
 from contextlib import suppress
 from functools import partial

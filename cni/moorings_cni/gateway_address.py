@@ -4,8 +4,6 @@ They stay until the node reboots or gets another plugin, because a gateway that 
 See `network_policy.gateway_pods` for what they mean to policies.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection, Iterable, Sequence
 from ipaddress import ip_interface

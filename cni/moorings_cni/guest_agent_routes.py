@@ -4,8 +4,6 @@ Routes to pods win over that route only while Linux merges the tables local and 
 Source: GoogleCloudPlatform/guest-agent, addresses.go (protocol 66) and README (ip_aliases); Linux, net/ipv4/fib_frontend.c, fib_unmerge.
 """
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Sequence
 from ipaddress import ip_network

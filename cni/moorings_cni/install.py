@@ -3,8 +3,6 @@
 The list comes last and only when the server can serve, since its presence is what makes the runtime report NetworkReady.
 """
 
-from __future__ import annotations
-
 import errno
 import json
 import os

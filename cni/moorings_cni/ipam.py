@@ -7,8 +7,6 @@ Everything is in memory; the journal brings it back. A slot is taken before anyt
 is unwired, so a crash in between can leave a slot taken (found and freed by `PodNetwork.recover`) and never one taken twice.
 """
 
-from __future__ import annotations
-
 import threading
 from bisect import bisect_left
 from collections import Counter

@@ -1,7 +1,5 @@
 """An append-only file of JSON lines that survives kill -9 and power cuts: a torn last line is dropped, nothing else is lost."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

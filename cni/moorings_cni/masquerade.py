@@ -6,8 +6,6 @@ of two chains at one hook the kernel asks the younger first, so a connection tha
 the rules of neither, and keep the address that it should not have.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Says on its Node that a node behind NAT has a transport that can't cross it. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from moorings_core.ports.objects import Object

@@ -6,8 +6,6 @@ several links has elements (`other`), as it may answer by any of them. With a so
 nothing from a pod may name that address as its destination: this is what CVE-2020-8558 was about.
 """
 
-from __future__ import annotations
-
 import socket
 import struct
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """`network.parameters` of the transports: a common set for all of them, since a cluster may be swapped from one to another."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

@@ -1,7 +1,5 @@
 """Keeps other nodes' addresses in the nftables sets that are exempt from masquerading. A change writes only that Node's elements."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence

@@ -4,8 +4,6 @@ The list in use is copied to a name that sorts first, with one more plugin in fr
 are still disconnected by the plugins that connected them. Source: containernetworking/cni, SPEC.md, "Execution of Network Configurations".
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import shutil

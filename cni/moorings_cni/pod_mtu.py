@@ -5,8 +5,6 @@ MTU, and the pod's default routes limit what it sends to the smaller one. Establ
 Source: Linux net/core/dev.c, __dev_forward_skb; net/ipv4/tcp_output.c, tcp_current_mss.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from moorings_core.kernel import rtnetlink

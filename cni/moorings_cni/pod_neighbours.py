@@ -4,8 +4,6 @@ Other pods have permanent entries and never ask. The kernel's proxy ARP is not u
 creates a neighbour entry for any sender that a pod names, in a table that the whole machine shares.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import struct

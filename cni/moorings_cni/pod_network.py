@@ -1,7 +1,5 @@
 """Pod network of this node: `ports.network.Network` on top of IPAM, veth pairs and port rules. Crash-only: `recover` is the start."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress

@@ -3,8 +3,6 @@
 Source: containernetworking/cni SPEC.md 1.1.0 and CONVENTIONS.md.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """CNI results, in the version that the runtime requested. Pure."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from ipaddress import ip_address, ip_interface, ip_network

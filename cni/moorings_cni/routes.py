@@ -3,8 +3,6 @@
 Only routes with our own protocol number are ever touched.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from ipaddress import ip_address, ip_network

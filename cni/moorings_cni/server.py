@@ -1,7 +1,5 @@
 """The node's CNI server: a unix socket that takes one call per connection from the executable; and the spool of missed DELs."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Mapping

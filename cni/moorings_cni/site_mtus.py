@@ -1,7 +1,5 @@
 """The smallest MTU that nodes of several sites announce. The WireGuard link has it, so pods must not send more, even within a site."""
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Object
 
 from .wireguard_annotations import announced_mtu

@@ -4,8 +4,6 @@ With a kubeconfig it is the pod network of a node of any Kubernetes cluster: ran
 the transport to other nodes, and NetworkPolicy.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from dataclasses import dataclass, replace

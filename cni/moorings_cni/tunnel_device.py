@@ -1,7 +1,5 @@
 """Tells moorings' VXLAN device from those of other programs. Its name proves nothing where the parameter `device` chooses it."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """The node's uplink: the interface that leads to other nodes, its subnets and its MTU."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

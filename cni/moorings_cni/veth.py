@@ -5,8 +5,6 @@ back, so nothing depends on ARP, proxy ARP or a default route of the node. `expe
 compares, `wire` makes it in two system calls: one in the node's namespace, one in the pod's.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 from collections.abc import Sequence

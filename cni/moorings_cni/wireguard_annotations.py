@@ -1,7 +1,5 @@
 """Reads the numbers in Nodes' WireGuard annotations. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.ports.sites import WIREGUARD_MTU

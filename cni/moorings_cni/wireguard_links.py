@@ -1,7 +1,5 @@
 """The node's WireGuard link: a device of the kernel's module, else one of wireguard-go. Functions block."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Mapping
 from contextlib import AbstractContextManager

@@ -5,8 +5,6 @@ root/subvolumes/DATA  a volume or snapshot      root/volumes/DATA  the file of a
 A subvolume's file system is the pool's, so its usage is read from the qgroup: statfs(2) would show the whole pool.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 from collections.abc import Iterator, Sequence

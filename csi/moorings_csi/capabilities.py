@@ -1,7 +1,5 @@
 """CSI volume capabilities: validation, and which of them the driver supports."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from moorings_core.base.protos import csi_pb2 as csi

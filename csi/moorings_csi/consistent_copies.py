@@ -5,8 +5,6 @@ writer is at work, and those of one commit are of one moment: as after a power c
 what was synced earlier in another is. Which commit a copy is of can be read. So all are asked for at once until they come in one.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Snapshot methods of the CSI Controller service, and the GroupController service."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

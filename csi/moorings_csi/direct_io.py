@@ -3,8 +3,6 @@
 Offsets and lengths are multiples of BLOCK. Source: open(2), O_DIRECT; linux/fs.h, BLKZEROOUT.
 """
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import mmap

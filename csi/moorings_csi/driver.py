@@ -7,8 +7,6 @@ ioCgroup (image only: the cgroup of the node's pods, below /sys/fs/cgroup, in wh
 shared (hostpath only: root is a directory that all nodes mount, so that volumes are everywhere).
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """The settings of encrypted volumes: parameters of the cluster file and of StorageClasses, and the passphrase in CSI secrets. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.config import parameter_types

@@ -1,7 +1,5 @@
 """CSI ephemeral inline volumes: created when they are published, deleted when they are unpublished."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from moorings_core.base.protos import csi_pb2 as csi

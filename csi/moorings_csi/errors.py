@@ -1,7 +1,5 @@
 """Errors of the driver; `server` maps each to its gRPC status code."""
 
-from __future__ import annotations
-
 from moorings_core.ports.errors import MooringsError
 
 

@@ -1,7 +1,5 @@
 """Failpoints: named places where a test can kill the driver, to show that the next start undoes or finishes every step before."""
 
-from __future__ import annotations
-
 import os
 import signal
 

@@ -1,7 +1,5 @@
 """Freezes file systems so that they are thawed even if the driver is killed and never returns. Source: fsfreeze(8)."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager

@@ -1,7 +1,5 @@
 """The condition of mounted file systems. A dead one works again only after it is unmounted, so its pods have to go. Calls block."""
 
-from __future__ import annotations
-
 import errno
 import os
 from pathlib import Path

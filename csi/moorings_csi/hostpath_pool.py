@@ -1,7 +1,5 @@
 """The hostpath pool: volumes are plain directories, for tests on one node. Sizes are not enforced."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Iterator, Sequence

@@ -6,8 +6,6 @@ root/lost+found/      files without a record, kept for the administrator
 Snapshots and clones share blocks and are offered where the file system below root can do that (XFS, btrfs).
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from contextlib import AbstractContextManager

@@ -5,8 +5,6 @@ undo or finish. The listing of data files is evidence, never truth. A record tha
 about it is refused, as whether there is such a volume is not known.
 """
 
-from __future__ import annotations
-
 import errno
 import json
 import os

@@ -1,7 +1,5 @@
 """Volumes as files behind loop devices, and reflink copies of them where the file system supports that."""
 
-from __future__ import annotations
-
 import errno
 import os
 from collections.abc import Iterator, Sequence

@@ -7,8 +7,6 @@ formatted again. Users of the volume can't forge the mark, because they don't co
 `mapping` identifies a volume's use on this kernel: the nodes of a lab share one. Source: cryptsetup(8), LUKS2 on-disk format 1.1.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import threading

@@ -1,7 +1,5 @@
 """mkfs: creates file systems on volumes, without discard, which would release the space that a thick volume has reserved."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import threading

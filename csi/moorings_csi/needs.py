@@ -1,7 +1,5 @@
 """What several storage backends need of a machine, depending on their parameters."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial

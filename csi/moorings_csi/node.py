@@ -4,8 +4,6 @@ The mount table and the kernel's loop devices are the truth; nothing about mount
 entered again after a crash at any point.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 

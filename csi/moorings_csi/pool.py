@@ -4,8 +4,6 @@ A pool holds data and knows nothing of requests, names or journals: `volumes` de
 Every method can be called again after a crash in the middle of it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 ROOT.img is next to ROOT and is mounted on it; both are found again after a restart, and the file system is created once.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

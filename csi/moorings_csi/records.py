@@ -1,7 +1,5 @@
 """Records of the journal: volumes, snapshots, groups of snapshots, and formatted file systems."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

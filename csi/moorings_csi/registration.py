@@ -3,8 +3,6 @@
 Source: kubelet plugin registration v1; the agent watches plugins_registry/ and calls GetInfo, then NotifyRegistrationStatus.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

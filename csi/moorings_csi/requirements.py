@@ -1,7 +1,5 @@
 """Requirements check: whether this machine has the file systems that a cluster file's storage needs."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Iterator, Mapping
 from pathlib import Path

@@ -4,8 +4,6 @@ A server that does not answer blocks any access to its files. So mounts are look
 processes that are killed when their time is over (`kernel.remote_mounts`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from functools import partial
 from pathlib import Path

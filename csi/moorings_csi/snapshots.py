@@ -1,7 +1,5 @@
 """Snapshots of single volumes, and group snapshots of several at one point in time. They outlive their volumes."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Target paths of volumes: inspects, mounts, binds and removes, reports usage."""
 
-from __future__ import annotations
-
 import errno
 import os
 import stat

@@ -3,8 +3,6 @@
 The directory is locked (flock, shared) while such a file is in use; removing the files of a killed driver takes an exclusive lock.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path

@@ -3,8 +3,6 @@
 LVM skips logical volumes, but takes a LUKS mapping for a disk of the host. Source: udev(7); lvm2's 69-lvm.rules.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from moorings_core.base import programs

@@ -1,7 +1,5 @@
 """Formatting of volumes, exactly once: the journal, not the device, records whether a volume has a file system."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from . import mkfs

@@ -1,7 +1,5 @@
 """Life cycle of volumes: create, expand, modify, publish, delete. Every step is recorded in the journal before it is taken."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import nullcontext

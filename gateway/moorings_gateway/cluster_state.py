@@ -1,7 +1,5 @@
 """Reads from a cluster what its nodes' gateways have."""
 
-from __future__ import annotations
-
 from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import SECRETS
 from moorings_core.ports.client import Client

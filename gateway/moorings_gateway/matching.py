@@ -3,8 +3,6 @@
 Source: the Gateway API's types Hostname and HTTPPathMatch; networking.k8s.io/v1 IngressRule; nginx's documentation of `location`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator
 from urllib.parse import quote, unquote_to_bytes
 

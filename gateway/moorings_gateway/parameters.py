@@ -1,7 +1,5 @@
 """What the gateway backends take in the cluster file, and the rights that they need."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from ipaddress import ip_address, ip_network

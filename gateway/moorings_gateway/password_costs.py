@@ -1,7 +1,5 @@
 """The cost of password hashes. HAProxy runs crypt(3) for each of them at every start, and no change is applied meanwhile."""
 
-from __future__ import annotations
-
 MAX_NAMESPACE_COST = 16 * 2**12
 """In rounds of bcrypt: 16 users at cost 12, about 4 s of CPU"""
 MAX_NODE_COST = 8 * MAX_NAMESPACE_COST

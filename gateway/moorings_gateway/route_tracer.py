@@ -1,7 +1,5 @@
 """The gateway's part of a computed trace, from the routing table that its nodes have; and the work of `moorings gateway trace`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The routing table: all fragments merged by frontend, host name and path. A change costs what its fragment holds."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, field
 from typing import Generic, NamedTuple, TypeVar

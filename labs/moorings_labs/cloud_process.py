@@ -1,7 +1,5 @@
 """Starts and asks the process that serves a lab's cloud (`like.daemon`). Importing this imports no double."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

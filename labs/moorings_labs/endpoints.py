@@ -10,8 +10,6 @@
 Devices and the names of pods need no API server.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Iterable

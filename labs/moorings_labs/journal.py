@@ -1,7 +1,5 @@
 """What was done to a lab, and when: one JSON line for each entry, for the timeline. Any number of processes may write."""
 
-from __future__ import annotations
-
 import json
 import time
 from contextlib import suppress

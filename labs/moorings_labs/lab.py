@@ -1,7 +1,5 @@
 """A lab as its files describe it, and the errors that concern a lab."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from moorings_core.config import load_text

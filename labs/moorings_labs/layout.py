@@ -1,7 +1,5 @@
 """Names, paths and state of a lab. The id makes names unique on the machine and short enough for interfaces and sockets."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

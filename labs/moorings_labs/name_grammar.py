@@ -1,7 +1,5 @@
 """The grammar of the names of pods, workloads and Services: [NAMESPACE/]KIND/NAME, with kubectl's words for the kinds."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Enters an ordinary node as `moorings exec` does, without the start of another Python."""
 
-from __future__ import annotations
-
 import os
 
 from moorings_core.ports.errors import MooringsError

@@ -1,7 +1,5 @@
 """Results of the commands that tests run, made so that a failure can't pass for a success."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import warnings

@@ -1,7 +1,5 @@
 """The pod, the container and the readiness behind a name of the grammar in `endpoints`."""
 
-from __future__ import annotations
-
 from moorings_core.client.resources import PODS
 from moorings_core.ports.objects import Object, annotations_of, name_of
 

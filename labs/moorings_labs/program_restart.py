@@ -1,7 +1,5 @@
 """Restarts the server, the agent or containerd of a lab's node."""
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Callable
 

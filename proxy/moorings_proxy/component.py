@@ -1,7 +1,5 @@
 """Proxy component of a node: watches Services, EndpointSlices, ServiceCIDRs and Nodes, and passes changes to the proxy backend."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Collection

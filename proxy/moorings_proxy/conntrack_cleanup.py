@@ -8,8 +8,6 @@ from the same port follows it to the endpoint that has gone, or to none.
 Source: upstream pkg/proxy/conntrack/cleanup.go; kubernetes issue 101607.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Container, Iterable, Mapping
 from dataclasses import dataclass
 from typing import NamedTuple

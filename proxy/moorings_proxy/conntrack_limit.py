@@ -5,8 +5,6 @@ connection that one side has closed it forgets after a minute, although the othe
 Source: kube-proxy's defaults, upstream pkg/proxy/apis/config/v1alpha1/defaults.go and pkg/proxy/conntrack/sysctls.go.
 """
 
-from __future__ import annotations
-
 import os
 
 from moorings_core.base.log import get_logger

@@ -1,7 +1,5 @@
 """Endpoint selection for a large Service, slice by slice. It chooses what `endpoint_selection` does, in another order. Pure."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace

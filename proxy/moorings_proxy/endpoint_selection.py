@@ -3,8 +3,6 @@
 Source: Service and EndpointSlice API (traffic policies, KEP-1669 terminating endpoints, KEP-2433 and KEP-3015 hints).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from itertools import groupby
 from socket import AF_INET, AF_INET6, inet_ntop, inet_pton

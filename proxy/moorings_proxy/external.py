@@ -1,7 +1,5 @@
 """The backend `external` of the ports proxy and DNS: another program serves, such as kube-proxy or CoreDNS."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from typing import Any

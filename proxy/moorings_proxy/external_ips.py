@@ -4,8 +4,6 @@ ClusterIPs, NodePorts and load balancer addresses are allocated, but whoever may
 (CVE-2020-8554). The decision depends on the objects alone, so it is the same after a restart and under every backend.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from ipaddress import ip_address, ip_network

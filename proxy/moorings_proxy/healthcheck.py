@@ -5,8 +5,6 @@ else 503, and both in JSON. Terminating endpoints don't count, even while they s
 Source: Service API, spec.healthCheckNodePort; upstream pkg/proxy/healthcheck/service_health.go, proxy_health.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import time

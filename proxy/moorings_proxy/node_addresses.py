@@ -1,7 +1,5 @@
 """The addresses of all Nodes, at which the pods of this one find NodePorts. Pure."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from moorings_core.base.addresses import parse_address

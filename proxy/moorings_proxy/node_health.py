@@ -3,8 +3,6 @@
 Source: upstream pkg/proxy/healthcheck/proxy_health.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import socket

@@ -1,7 +1,5 @@
 """Tells a Service's owner, by Events, what the proxy refuses to serve."""
 
-from __future__ import annotations
-
 from moorings_core.base.log import get_logger
 from moorings_core.client.events import EventRecorder
 from moorings_core.ports.objects import Object, key_of

@@ -1,7 +1,5 @@
 """Which clients may use a Service's load balancer addresses. Ranges that can't be enforced close them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from ipaddress import ip_address, ip_network
 

@@ -4,8 +4,6 @@ They belong to the process, because two proxies run during a swap. A standalone 
 a library for which an idle agent has no memory.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Iterator
 from contextlib import suppress

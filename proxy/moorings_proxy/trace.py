@@ -1,7 +1,5 @@
 """The proxy's part of a computed trace: what a node serves at an address, by the code that fills its kernel."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """A Kubernetes API in the test's own process: the server's code on a store in memory, without HTTP, starting in milliseconds."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

@@ -3,8 +3,6 @@
 `pod("web-1", node="n1", ready=True, hostNetwork=True)`. `metadata` takes what has no argument: `metadata={"annotations": {...}}`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The client of a user, as it would be over HTTPS: RBAC decides, kinds have to be served, and results are the caller's own."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import aclosing
 from typing import Any, cast

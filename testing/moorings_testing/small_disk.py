@@ -1,7 +1,5 @@
 """A small file system that a test makes, fills and gives room again. Needs root."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Wait for a condition, with a bound and a message that says what was missing."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from collections.abc import Awaitable, Callable

@@ -1,7 +1,5 @@
 """Who may reach a load balancer on AWS, and how one that admits too many clients is closed. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 from moorings_cloud.engine.access import covers, is_restrictive, refuse_foreign_internal, source_ranges

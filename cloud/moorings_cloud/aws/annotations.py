@@ -3,8 +3,6 @@
 Sources: k8s.io/cloud-provider-aws (pkg/providers/v1/aws.go) and aws-load-balancer-controller (pkg/annotations/constants.go).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from moorings_cloud.engine.errors import InvalidConfiguration

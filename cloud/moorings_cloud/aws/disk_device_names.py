@@ -5,8 +5,6 @@ free for the longest time is taken, and one that was refused comes last.
 Source: device names on Linux instances, in the EC2 user guide; which of them work: pkg/cloud/devicemanager of aws-ebs-csi-driver.
 """
 
-from __future__ import annotations
-
 import itertools
 import time
 from collections.abc import Collection

@@ -3,8 +3,6 @@
 Sources: EbsInfo of DescribeInstanceTypes; what counts towards it: Amazon EBS volume limits, in the EBS user guide.
 """
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from collections.abc import Mapping

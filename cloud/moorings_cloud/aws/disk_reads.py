@@ -1,7 +1,5 @@
 """What EC2 has: volumes, instances, modifications and snapshots. Threads that ask at the same time share a call."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 

@@ -3,8 +3,6 @@
 CreateSnapshot has no client token, so a snapshot is found again by its name tag, also where the answer to the call was lost.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_cloud.disks.errors import TookTooLong

@@ -1,7 +1,5 @@
 """EBS volumes: the disks port on AWS."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any

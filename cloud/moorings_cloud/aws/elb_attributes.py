@@ -1,7 +1,5 @@
 """What target groups and load balancers have in common: tags and attributes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal
 

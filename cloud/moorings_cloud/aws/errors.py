@@ -3,8 +3,6 @@
 Sources: the lists of errors in the API references of EC2, IAM and Elastic Load Balancing (version 2015-12-01).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

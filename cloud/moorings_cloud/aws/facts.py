@@ -1,7 +1,5 @@
 """What building has to know of AWS: a VPC with its subnets, security groups, route tables and machines. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any

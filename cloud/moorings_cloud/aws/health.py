@@ -4,8 +4,6 @@ With externalTrafficPolicy Local, nodes say at healthCheckNodePort whether they 
 for (KEP-3836): it fails before a node that is being removed stops to forward, and says as much for UDP.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from moorings_cloud.engine.errors import InvalidConfiguration

@@ -1,7 +1,5 @@
 """Machines that may be nodes. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

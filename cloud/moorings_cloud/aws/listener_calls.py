@@ -1,7 +1,5 @@
 """Calls for the listeners of load balancers. A listener is known by its port."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The listeners that the ports of a Service need. Pure."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from types import MappingProxyType

@@ -1,7 +1,5 @@
 """Network load balancers with their listeners."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from threading import Lock
 from typing import Any

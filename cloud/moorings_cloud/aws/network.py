@@ -1,7 +1,5 @@
 """Reads of EC2 that several parts need: each list is asked for once, then shared for some seconds."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Prefixes of network interfaces: the VPC sends packets for pods to the node whose interface has the prefix, without any route."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from ipaddress import IPv4Network, IPv6Network, ip_network
 

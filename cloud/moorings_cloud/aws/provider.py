@@ -1,7 +1,5 @@
 """The provider of AWS for the engine and the controllers."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Hashable, Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Reads that are shared or kept, so that a look at everything costs few calls however many load balancers there are."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence

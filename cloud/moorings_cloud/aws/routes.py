@@ -1,7 +1,5 @@
 """Routes to the pods of each node: in the cluster's route tables, or as prefixes of the node's network interface."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal
 

@@ -3,8 +3,6 @@
 A group takes 60 rules for IPv4 and 60 for IPv6, where each range of ports counts once for each source.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from ipaddress import collapse_addresses, ip_network
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Security groups of load balancers, and the rules by which the nodes' own groups let them in."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 

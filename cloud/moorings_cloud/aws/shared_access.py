@@ -5,8 +5,6 @@ only. Others have a group of their own for their clients, and `nodes`, which let
 to be free when they go, and change no rule of the nodes. Both are always there: a Service that becomes open, loses no packet.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Sequence
 from typing import Literal, NamedTuple

@@ -1,7 +1,5 @@
 """Tags: whose a resource is, and which of its tags and attributes this cluster has set. All others belong to somebody else."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Target groups with their targets: instances, at a node port."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any

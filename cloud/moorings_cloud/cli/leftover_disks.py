@@ -1,7 +1,5 @@
 """The disks and snapshots of a cluster that no longer exists. All functions block."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from moorings_cloud.engine.model import Observed

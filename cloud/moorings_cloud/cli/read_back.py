@@ -1,7 +1,5 @@
 """Confirms deletions by the cloud's own lists, which may lag behind."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from moorings_cloud.engine.inventory import GRACE

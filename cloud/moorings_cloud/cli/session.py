@@ -1,7 +1,5 @@
 """Connections of one verb to the cluster and to its cloud."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

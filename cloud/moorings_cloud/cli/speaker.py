@@ -1,7 +1,5 @@
 """`moorings cloud speaker`: a cloud's part on a node, as the Helm chart runs it."""
 
-from __future__ import annotations
-
 import asyncio
 
 from moorings_core.config.backends import create

@@ -1,7 +1,5 @@
 """What the controllers would do in a cloud, and what is there that no Service needs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """What the verbs do once they are connected."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """What the backends of clouds have in common as entry points of `moorings.cloud`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Protocol
 

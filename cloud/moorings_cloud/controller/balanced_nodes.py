@@ -1,7 +1,5 @@
 """The nodes as load balancers see them, and how much a change of them makes necessary."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Hashable, Mapping
 from typing import Any

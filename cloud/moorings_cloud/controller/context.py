@@ -1,7 +1,5 @@
 """What the controllers of one cloud have in common."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from moorings_cloud.engine.intents import ConfigMapIntents

@@ -1,7 +1,5 @@
 """Reads the machines of some nodes, where that says as much about these nodes as a list of all machines."""
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Collection, Iterable, Sequence
 from functools import partial

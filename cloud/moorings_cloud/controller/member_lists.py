@@ -1,7 +1,5 @@
 """Keeps the member lists of stacks up to date between their plans, by single members."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 

@@ -1,7 +1,5 @@
 """Node controller: Nodes learn which machine they are, and end with it. All machines are listed by the clock, some at a change."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Collection, Sequence

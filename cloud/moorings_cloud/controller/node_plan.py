@@ -3,8 +3,6 @@
 Source: the cloud node controller and the cloud node lifecycle controller of k8s.io/cloud-provider.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable

@@ -3,8 +3,6 @@
 Source: k8s.io/cloud-provider/controllers/route, whose condition NetworkUnavailable and events these are.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import OrderedDict
 from collections.abc import Callable, Collection, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Which node has which routes, so that those of one node can be planned without the others. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple

@@ -5,8 +5,6 @@ a plan for each stack that names nodes.
 What exists is read at the start and every few minutes, so that what was changed by hand is mended.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Iterable

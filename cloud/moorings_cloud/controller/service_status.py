@@ -1,7 +1,5 @@
 """What the status of a Service says of its load balancer: the addresses, and a condition with the reason where there are none. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC, datetime
 from typing import NamedTuple

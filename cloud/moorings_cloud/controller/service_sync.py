@@ -4,8 +4,6 @@ The finalizer is there before the first call that makes something. To delete tak
 and no odd Service keeps a Service from going.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 

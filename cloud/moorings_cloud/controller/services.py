@@ -1,7 +1,5 @@
 """What the controllers read from Services. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from moorings_cloud.engine.provider import Provider

@@ -3,8 +3,6 @@
 One plan serves all who wait for it. What fails here costs only the load balancers that need what is missing.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Collection, Hashable, Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ It keeps its boot disk, and so its installation and its node's key. The cluster 
 Source: Compute Engine, "Spot VMs" (termination action STOP); EC2, "Behavior of Spot Instance interruptions".
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from moorings_cloud.engine.errors import CloudError

@@ -3,8 +3,6 @@
 Deletions go first, and neither they nor the rest can take all places: a thousand creations never keep a deletion waiting.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import Awaitable, Callable

@@ -1,7 +1,5 @@
 """Shows in `moorings cluster status`, and in events on the server's Lease, that the cloud can't be used."""
 
-from __future__ import annotations
-
 from typing import Literal, get_args
 
 from moorings_core.base import problems

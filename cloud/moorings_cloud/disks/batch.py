@@ -1,7 +1,5 @@
 """Reads that many threads share: whoever asks while a call is being prepared is served by that call."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from concurrent.futures import Future

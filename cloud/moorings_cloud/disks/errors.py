@@ -1,7 +1,5 @@
 """Errors of disks: those of the port, for what the engine's say."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from inspect import isfunction

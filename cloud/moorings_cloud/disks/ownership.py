@@ -1,7 +1,5 @@
 """Which disks and snapshots a cluster may delete."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.ports.disks import DiskRefused

@@ -1,7 +1,5 @@
 """Parameters of StorageClasses, VolumeAttributesClasses and VolumeSnapshotClasses, in any letter case, as vendors' drivers read them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from types import MappingProxyType
 

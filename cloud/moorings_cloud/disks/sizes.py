@@ -1,7 +1,5 @@
 """Sizes in GiB, as clouds count them, zones, and parts of listings."""
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Callable, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Waiting for what a cloud does after it has answered, and for other calls."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Which clients a Service admits to its load balancer, in any cloud. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from ipaddress import collapse_addresses, ip_network
 

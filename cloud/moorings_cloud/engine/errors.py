@@ -1,7 +1,5 @@
 """Errors of a cloud's API, by what is to be done about them. Providers translate those of their SDK into these."""
 
-from __future__ import annotations
-
 from moorings_core.ports.errors import MooringsError
 
 

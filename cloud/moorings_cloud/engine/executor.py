@@ -3,8 +3,6 @@
 A step that fails costs those that need it, and no others. The state that is left is planned from anew.
 """
 
-from __future__ import annotations
-
 import asyncio
 import uuid
 from collections.abc import Callable, Mapping, Sequence

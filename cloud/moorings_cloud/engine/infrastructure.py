@@ -6,8 +6,6 @@ from the name. These types are not among a `Provider`'s, and their resources mus
 stack they can list, and lets `moorings cluster delete` find them from the cluster file alone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ A controller that starts reads what an earlier one had begun, and lets the provi
 newer changes. The notes are in the ConfigMap kube-system/moorings-cloud-intents; there are as many as calls under way.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Iterable, Sequence

@@ -4,8 +4,6 @@ Lists of clouds lag: what was just created may be missing in them, and what was 
 seconds, whatever a list says.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Lists of members, such as the targets of a group, computed from single changes of nodes. Pure."""
 
-from __future__ import annotations
-
 import hashlib
 from bisect import bisect_left
 from collections import Counter, defaultdict

@@ -4,8 +4,6 @@ SDKs look there for credentials when they find none nearer. Sources: "Identify E
 google.auth.compute_engine._metadata, detect_gce_residency_linux.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

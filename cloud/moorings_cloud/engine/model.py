@@ -1,7 +1,5 @@
 """Resources of a cloud: as they should be, and as they are. Plain JSON values, with references where one has to name another."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple

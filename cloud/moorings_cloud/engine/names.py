@@ -1,7 +1,5 @@
 """Names of resources: readable, within a cloud's limits, and different where two resources must not meet."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

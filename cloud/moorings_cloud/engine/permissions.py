@@ -4,8 +4,6 @@ Each cloud has a module `moorings_cloud.CLOUD.permissions` that is a `Permission
 doubles enforce it.
 """
 
-from __future__ import annotations
-
 import importlib
 from typing import Literal, Protocol, cast
 

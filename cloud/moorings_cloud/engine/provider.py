@@ -4,8 +4,6 @@ Building is pure. Everything else blocks and is called from threads, several at 
 and raises CloudError.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple, Protocol, runtime_checkable

@@ -5,8 +5,6 @@ waiting. Thread-safe, blocks.
 Source: AWS and Google both ask clients for exponential back-off with jitter; additive increase, multiplicative decrease as in TCP.
 """
 
-from __future__ import annotations
-
 import random
 import threading
 import time

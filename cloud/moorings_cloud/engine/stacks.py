@@ -1,7 +1,5 @@
 """Stacks: the resources of one Service, or what several share, brought from what exists to what is desired."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence

@@ -5,8 +5,6 @@ which forwarding rules are replaced (`frontend_plan`). The rest calls the API th
 `provisioning` creates the network and the machines of a cluster; `permissions` has the roles that all of this needs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from importlib.util import find_spec
 from typing import Any

@@ -4,8 +4,6 @@ They have no mark of an owner. The secondary range that the cluster file names i
 Its name is unique only within its subnetwork, and many clusters call theirs "pods".
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_cloud.engine.errors import ResourceNotFound

@@ -3,8 +3,6 @@
 Source: k8s.io/cloud-provider-gcp/providers/gce gce_annotations.go; k8s.io/ingress-gce pkg/l4annotations, pkg/negannotation.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

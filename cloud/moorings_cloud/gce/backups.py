@@ -1,7 +1,5 @@
 """A prefix of a bucket of Cloud Storage as the target of scheduled backups."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

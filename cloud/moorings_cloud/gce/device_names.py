@@ -4,8 +4,6 @@ udev's links can be stale when one disk follows another at the same device. Sour
 device-utils.go asks the same two programs.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Attaching disks to machines and detaching them. A disk has one call at a time, a machine's calls begin one after the other."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from moorings_cloud.disks.waiting import KeyedLocks, until

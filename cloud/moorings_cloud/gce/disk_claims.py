@@ -4,8 +4,6 @@ A label's value has at most 63 characters and no dots. So dots become underscore
 the labels NAME-1, NAME-2 and so on. Source: Compute Engine, "Organize resources using labels".
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 PREFIX = "moorings-claim-"

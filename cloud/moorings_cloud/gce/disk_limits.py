@@ -4,8 +4,6 @@ Sources: machine families, in the Compute Engine docs; pkg/constants and pkg/gce
 v1.28.1.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 SMALL = ("f1-micro", "g1-small", "e2-micro", "e2-small", "e2-medium")

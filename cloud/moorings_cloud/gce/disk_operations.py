@@ -4,8 +4,6 @@ An operation whose end nobody has seen may still take effect, and undo what was 
 those of other processes, are waited for before the next call for the same disk or machine.
 """
 
-from __future__ import annotations
-
 import random
 import time
 from collections.abc import Collection, Mapping, Sequence

@@ -3,8 +3,6 @@
 Sources: pkg/parameters and pkg/convert of that driver, v1.28.1; the least performance of hyperdisks: pkg/common/utils.go there.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re

@@ -1,7 +1,5 @@
 """Names of resources in Compute Engine: projects/P/zones/Z/disks/N, or a URL that ends so."""
 
-from __future__ import annotations
-
 import re
 from typing import Any, NamedTuple
 

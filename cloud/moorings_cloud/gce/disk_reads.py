@@ -1,7 +1,5 @@
 """What Compute Engine has: disks, instances and snapshots. Threads that ask at the same time share a call."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from moorings_cloud.disks.batch import Batch, ScopedBatch

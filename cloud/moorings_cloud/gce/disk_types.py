@@ -4,8 +4,6 @@ Source: machine-pd-compatibility.json of gcp-compute-persistent-disk-csi-driver.
 (DataBiosphere/dsub#301, linux-kdevops/kdevops#77). Series that are not listed here are newer, and take hyperdisks.
 """
 
-from __future__ import annotations
-
 STANDARD = frozenset({"a2", "c2", "c2d", "custom", "e2", "f1", "g1", "g2", "m1", "m2", "n1", "n2", "n2d", "t2a", "t2d"})
 """Series that take pd-standard and pd-balanced. Custom types without a series are N1"""
 BALANCED = frozenset({"a3", "c3", "c3d", "h3", "m3", "z3"})

@@ -1,7 +1,5 @@
 """What load balancers have to know of the project: its reserved addresses and the subnetworks of the region."""
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """One change of a frontend: the calls of its plan."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_cloud.engine.errors import (

@@ -1,7 +1,5 @@
 """Forwarding rules as the API has them, and as `frontend_plan` and the engine do. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_cloud.engine.model import Observed, Spec

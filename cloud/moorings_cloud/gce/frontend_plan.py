@@ -6,8 +6,6 @@ Of a forwarding rule nearly nothing can be changed, and two can't have the same 
 - a rule for all ports that no other rule has stands in for them: it serves until the new ones do.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Mapping, Sequence

@@ -3,8 +3,6 @@
 Its rules are replaced as `frontend_plan` says. Where that breaks off, the next plan goes on from what is there: each part is marked.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 

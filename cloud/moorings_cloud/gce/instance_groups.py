@@ -3,8 +3,6 @@
 In the engine a group is named "ZONE/NAME": names are unique within a zone only.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Machines of Compute Engine as nodes know them. Pure."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """The kinds of resources that load balancers and routes consist of, and the fields of each that are managed."""
 
-from __future__ import annotations
-
 from ipaddress import ip_network
 from typing import Any
 

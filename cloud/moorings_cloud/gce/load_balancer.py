@@ -3,8 +3,6 @@
 Names have the Service's UID in them, and whether the load balancer is internal: another one is complete before the old one goes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

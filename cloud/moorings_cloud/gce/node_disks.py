@@ -1,7 +1,5 @@
 """What a node has to know of Compute Engine's disks. It imports no SDK and calls no API."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any

@@ -3,8 +3,6 @@
 Source: the field `unreachables` and the warning UNREACHABLE in the discovery document compute.v1.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 

@@ -1,7 +1,5 @@
 """Names of things in Compute Engine: URLs, provider IDs, and the mark of their owner."""
 
-from __future__ import annotations
-
 import ipaddress
 import json
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ Source: "IAM Permissions" and "Authorization requires" of each method and field 
 Resource Manager and Service Usage. Custom roles take no wildcards.
 """
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Collection, Mapping, Sequence
 

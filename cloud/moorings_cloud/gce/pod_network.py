@@ -4,8 +4,6 @@ Sources: "VPC firewall rules" (ingress is denied unless a rule allows it; the lo
 field Instance.canIpForward.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from ipaddress import ip_address, ip_network
 

@@ -1,7 +1,5 @@
 """Ports of a Service as forwarding rules and firewalls have them: "TCP:80,443", "UDP:5000-5100". Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The cloud Compute Engine, as the engine and the controllers ask for it."""
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Hashable, Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """Resource types that are one resource of the API each: how their fields are written and read."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """How the network learns where pod ranges are: a route for each, or alias ranges of the machines. Pure."""
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """What the cluster file says of the project that the cluster runs in."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """What all load balancers of a cluster share: a group of machines in each zone, the health check of nodes, and its firewall. Pure."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from functools import lru_cache, partial

@@ -1,7 +1,5 @@
 """The cloud backend `libvirt`, as `ports.backend` asks for it; and what makes machines for nodes, as `ports.cloud` does."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from importlib.util import find_spec

@@ -6,8 +6,6 @@ The latest version that has all its parts counts. Earlier ones are deleted after
 The functions take a libvirt.virStoragePool.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 import time

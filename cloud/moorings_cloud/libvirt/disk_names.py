@@ -4,8 +4,6 @@ A name: moorings_OWNER_KIND_NAME, followed by _KIND_POOL_NAME of the source wher
 volume of the same name with ".done" after it.
 """
 
-from __future__ import annotations
-
 import hashlib
 from typing import Literal, NamedTuple
 from urllib.parse import quote, unquote

@@ -1,7 +1,5 @@
 """What libvirt's XML says of a domain. Pure. Source: libvirt.org/formatdomain.html."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import product

@@ -4,8 +4,6 @@ The taint is the user's word that a node is lost: Kubernetes then deletes its po
 that hangs lets go of no disk, and one that is only cut off from the API still writes: its disks are free when its power is off.
 """
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 from typing import Protocol, cast

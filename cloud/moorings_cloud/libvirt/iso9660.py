@@ -3,8 +3,6 @@
 Names are in capitals there; Linux shows them in small letters, and without the version at their end.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Mapping
 

@@ -1,7 +1,5 @@
 """The definition of a new machine, from a template or without. Pure. Source: libvirt.org/formatdomain.html."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from xml.etree import ElementTree
 from xml.etree.ElementTree import Element, SubElement

@@ -3,8 +3,6 @@
 Source: cloudinit.readthedocs.io, NoCloud: a file system labelled "cidata" with the files meta-data and user-data.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Mapping

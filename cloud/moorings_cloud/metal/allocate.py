@@ -4,8 +4,6 @@ Users of MetalLB keep their annotations. The only state is in the Services: addr
 annotation, as a pool may change and the Service keeps what it has.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from moorings_core.base.addresses import parse_address

@@ -9,8 +9,6 @@ once): the older Service keeps it, unless they may share it (`shared_addresses`)
 same answer.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace

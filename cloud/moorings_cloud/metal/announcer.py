@@ -1,7 +1,5 @@
 """Announces load balancer addresses on the node's link, by ARP and neighbour discovery."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Callable, Collection, Mapping, Sequence

@@ -3,8 +3,6 @@
 Source: RFC 826 (packet format), RFC 5227 (announcements).
 """
 
-from __future__ import annotations
-
 import struct
 from dataclasses import dataclass
 

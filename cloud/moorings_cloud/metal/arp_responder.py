@@ -1,7 +1,5 @@
 """ARP responder: answers requests for load balancers' IPv4 addresses, which no interface has."""
 
-from __future__ import annotations
-
 import socket
 from collections import OrderedDict
 from collections.abc import Callable, Collection, Iterable, Mapping

@@ -1,7 +1,5 @@
 """The cloud backend `metal`, as `ports.backend` asks for it."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 from importlib import import_module

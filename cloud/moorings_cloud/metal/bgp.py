@@ -7,8 +7,6 @@ cloud: {backend: metal, parameters: {pools: [...], bgp: {asn: 64512, communities
 64513, bfd: true}]}}}
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import Callable, Collection, Mapping, Sequence

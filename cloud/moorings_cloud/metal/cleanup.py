@@ -1,7 +1,5 @@
 """The part of the backend `metal` in `moorings uninstall`."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from functools import partial
 

@@ -4,8 +4,6 @@ Such a flow stays for two minutes. If the address came back in that time, it wou
 that has the same client port, which then would not be passed on. Source: nf_conntrack_tcp_timeout_time_wait in nf_conntrack-sysctl.rst.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import time

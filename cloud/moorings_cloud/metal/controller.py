@@ -1,7 +1,5 @@
 """Load balancer controller: allocates addresses to Services and writes them into their status."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 

@@ -3,8 +3,6 @@
 The pod network does the rest on every node: it leads a namespace's traffic to the holder and translates it there.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -5,8 +5,6 @@ its pods end, and so does one whose endpoints are all ending: both go on where t
 cordoned. Source: upstream's service controller (which nodes get a load balancer's traffic), KEP-1669 (endpoints that are terminating).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import TypeVar

@@ -4,8 +4,6 @@ Connection tracking is on the node that a connection began at, so the new holder
 to the client. That lasts while the old node's kernel answers on the link; after that clients are better off with a reset.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 

@@ -5,8 +5,6 @@ tries a node's second predecessor, and at the end it stays, and is reset as it w
 Source: nft(8), dup statement; net/ipv4/netfilter/nf_dup_ipv4.c lowers the TTL in prerouting, and does not stop at 0.
 """
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Mapping, Sequence
 from contextlib import closing

@@ -6,8 +6,6 @@ Each is complete in itself or a part of a long list. The digest is keyed with wh
 clusters on one link do not mix; run and count tell a repeated datagram.
 """
 
-from __future__ import annotations
-
 import heapq
 import hmac
 import socket

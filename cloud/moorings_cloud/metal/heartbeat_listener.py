@@ -1,7 +1,5 @@
 """Puts the datagrams of heartbeats together into what each node claims. Only parts whose bytes have changed are read. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ It takes only what was broadcast on that link: a packet that was routed, from a 
 link. Source: ip(7), ipv6(7), socket(7).
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import struct

@@ -1,7 +1,5 @@
 """The addresses that Services have, and the free ones of a pool; neither is searched from its beginning. Pure."""
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field

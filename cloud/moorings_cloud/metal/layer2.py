@@ -1,7 +1,5 @@
 """Answers for load balancer addresses on the node's link, as far as they fall to this node."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import secrets

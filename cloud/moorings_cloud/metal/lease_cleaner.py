@@ -1,7 +1,5 @@
 """Garbage collection of the Leases that say which node answers for a Service: nodes write them and may not delete them."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Collection, Iterable
 

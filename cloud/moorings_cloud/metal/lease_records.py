@@ -10,8 +10,6 @@ partition, or with several links, both are holders and would never stop.
 Source: coordination.k8s.io/v1 Lease.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Callable
 from contextlib import suppress

@@ -3,8 +3,6 @@
 Every link has its own election, so a node that lacks a link never holds an address for it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import time

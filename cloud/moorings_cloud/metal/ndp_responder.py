@@ -5,8 +5,6 @@ reports them to switches that forward by MLD. A filter in the kernel passes neig
 Source: RFC 4861 (4.3, 4.4, 7.2.3 to 7.2.6), RFC 4291 (2.7.1), packet(7), socket(7).
 """
 
-from __future__ import annotations
-
 import array
 import contextlib
 import errno

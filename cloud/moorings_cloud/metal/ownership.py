@@ -11,8 +11,6 @@ has to hear something else on the link. Nothing depends on the API server: while
 on as it is, and a node that alone has lost it is relieved when it is `LAG` seconds behind the others.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections import OrderedDict, deque
 from collections.abc import Callable, Iterable, Mapping

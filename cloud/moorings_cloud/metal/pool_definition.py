@@ -4,8 +4,6 @@ Fields of spec and the counts of the status are those of MetalLB's IPAddressPool
 apiVersion only. The group is another one: MetalLB may be installed in the same cluster.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 

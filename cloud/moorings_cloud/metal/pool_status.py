@@ -1,7 +1,5 @@
 """Writes the status of IPAddressPools: what is assigned and available, and what is wrong with them."""
 
-from __future__ import annotations
-
 import asyncio
 import datetime
 from collections.abc import Callable, Iterable, Mapping

@@ -6,8 +6,6 @@ tracking sees it, and the client repeats it after a second.
 Source: Linux nf_conntrack_tcp_packet(), nf_ct_get_id() and ctnetlink_del_conntrack().
 """
 
-from __future__ import annotations
-
 import socket
 import struct
 import threading

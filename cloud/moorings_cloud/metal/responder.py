@@ -1,7 +1,5 @@
 """Base class of the ARP and neighbour discovery responders."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import time

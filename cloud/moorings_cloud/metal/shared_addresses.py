@@ -5,8 +5,6 @@ and when the node that answers for it can serve both: with externalTrafficPolicy
 Source: MetalLB's documentation, "IP address sharing".
 """
 
-from __future__ import annotations
-
 import json
 
 from moorings_core.ports.objects import Object, annotations_of

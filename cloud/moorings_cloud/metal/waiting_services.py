@@ -1,7 +1,5 @@
 """Services that wait for an address, by what would help them: so that a freed address is offered to those that can have it. Pure."""
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Collection, Iterator
 

@@ -5,8 +5,6 @@ certificate. The nodes' port accepts only certificates of ca.crt, which must sig
 Source: Kubernetes' documentation, "Configure the Aggregation Layer".
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

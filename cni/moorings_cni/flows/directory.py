@@ -1,7 +1,5 @@
 """Finds the pod or node of an address, and the Services of an address or a pod, in watches of the API."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from ipaddress import ip_address
 from typing import NamedTuple

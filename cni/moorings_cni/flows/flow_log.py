@@ -1,7 +1,5 @@
 """The flow log of a node: starts recording for its first reader, and gives each reader what it selected."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncIterator, Sequence

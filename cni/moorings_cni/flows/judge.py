@@ -1,7 +1,5 @@
 """Says which policies decided on a flow, and whether audited policies would have dropped it. The verdict itself is the kernel's."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import Generic, NamedTuple, TypeVar

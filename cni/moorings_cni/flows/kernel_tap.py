@@ -1,7 +1,5 @@
 """The kernel's side of the flow log: the NFLOG group, the table that reports connections, and the counts of what was left out."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Sequence
 from contextlib import ExitStack, closing, suppress

@@ -1,7 +1,5 @@
 """Turns what the kernel logs into records, for as long as the node has readers."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import time

@@ -3,8 +3,6 @@
 It never reaches the kernel, so the other policies hold exactly as if it did not exist: it neither drops nor allows anything.
 """
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Object, annotations_of
 
 ANNOTATION = "moorings.dev/audit"

@@ -3,8 +3,6 @@
 It has classes of its own. With shared ones, a tenant's NetworkPolicies could multiply these elements until they no longer fit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from itertools import chain
 

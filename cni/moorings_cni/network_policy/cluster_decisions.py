@@ -4,8 +4,6 @@ The order is resolved here, so the kernel needs the same few lookups for any num
 Baseline applies only to pods that no NetworkPolicy isolates, and for those it directly follows Admin.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """The elements that hold the decisions of ClusterNetworkPolicies for each pod of this node. Only differences are written. Pure."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 

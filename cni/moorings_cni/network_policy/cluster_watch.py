@@ -1,7 +1,5 @@
 """Follows ClusterNetworkPolicies, whose CRD may be installed late, removed, or never be there."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ An element may stand for rules of several policies, and a packet is counted once
 packet that is denied counts for each policy that isolates the pod.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Connects `domain_names` to the node's DNS server, to the compiler and to conntrack."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Iterable

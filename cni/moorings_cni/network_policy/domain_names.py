@@ -4,8 +4,6 @@ An address admits new connections until its TTL and a grace period have passed, 
 appended to a file before it takes effect, so that a restart of the agent cuts nothing. Source: network-policy-api's NPEP-133.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import time

@@ -1,7 +1,5 @@
 """The set elements that a compiler wants in the kernel, and what has changed since they were last written. Pure."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 

@@ -8,8 +8,6 @@ One table with the flags `owner,persist` would do both from Linux 6.9 on. But th
 (nf_tables_updtable), so after a downgrade no earlier agent could enforce a policy or start a pod.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterator, Mapping
 from collections.abc import Set as AbstractSet

@@ -1,7 +1,5 @@
 """The set elements that say where gateways are: see `gateway_pods`. Pure."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterator, Mapping
 

@@ -11,8 +11,6 @@ In both roles a peer matches it by its labels, by its own address, or by its nod
 `networks` and `nodes`). It is only a peer: no policy isolates it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from dataclasses import replace

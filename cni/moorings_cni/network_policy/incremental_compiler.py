@@ -4,8 +4,6 @@ A pod that comes or goes costs its own address; a policy or a pod of this node c
 depends on what is known alone, not on the order in which it came.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """The nftables table of NetworkPolicies in the kernel: filled, compared, repaired. Blocks for milliseconds; not for concurrent calls."""
 
-from __future__ import annotations
-
 import errno
 from collections import Counter
 from collections.abc import Iterable, Mapping

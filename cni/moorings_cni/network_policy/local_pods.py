@@ -1,7 +1,5 @@
 """Maps a node's attachments to the pods that the compiler isolates. A pod may have several interfaces, and several sandboxes. Pure."""
 
-from __future__ import annotations
-
 from moorings_core.ports.network import Attachment, AttachmentKey
 from moorings_core.ports.objects import Key
 

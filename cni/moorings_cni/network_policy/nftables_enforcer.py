@@ -4,8 +4,6 @@ Pods, Namespaces and Nodes are watched only once there is a policy. A pod that i
 gets the policies that the API returns at that moment, not those of a watch that may lag; those only if the API is unreachable.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Iterable, Sequence

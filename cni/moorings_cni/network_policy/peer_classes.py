@@ -3,8 +3,6 @@
 A pod that comes or goes costs only its own addresses, and a new term only the pods that it may match.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from itertools import chain

@@ -3,8 +3,6 @@
 Every agent has them for all pods of the cluster, so they hold little more than references.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right, insort
 from collections.abc import Collection, Hashable, Iterable, Iterator
 from itertools import chain

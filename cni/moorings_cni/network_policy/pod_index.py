@@ -1,7 +1,5 @@
 """The pods and namespaces of the cluster and the pods of this node, indexed by what policies select them with. Pure."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Keeps the policies of an earlier agent in force while a new one waits for the API. See `agent.safeguards`."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Set elements for the traffic that policies allow one pod of this node: its rules, expanded by the classes that match them. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """How large NetworkPolicies may be. All namespaces share a node's agent and nftables table, so none may exhaust them. Pure."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 

@@ -3,8 +3,6 @@
 With parameter `bgp` pod ranges are advertised to routers, and nodes on other links are reached by routes learned from them: see `bgp`.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """What the tunnels `vxlan` and `wireguard` share: the address of the device, and the rules that lead pods' packets for nodes into it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from ipaddress import ip_interface, ip_network
 

@@ -6,8 +6,6 @@ ranges (a cloud's alias ranges or route tables, a router's own) and nodes leave 
 IPv6 ranges of a segment are routed to the node's address: proxies of neighbour discovery are one an address, and a range has 2^64.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import struct

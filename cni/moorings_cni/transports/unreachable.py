@@ -1,7 +1,5 @@
 """The peers that a transport cannot reach, kept as peers change. Pure."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right, insort
 from collections.abc import Iterable
 

@@ -7,8 +7,6 @@ VMware's do: pings work, TCP does not); then packets leave the pods' nodes one b
 directRouting (default false): pods of nodes on the same subnet are reached by plain routes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import hashlib

@@ -5,8 +5,6 @@ Numbers of an IPv4 address are decimal whatever zeros they begin with, an IPv4-m
 Source: k8s.io/utils net/parse.go (ParseIPSloppy, ParseCIDRSloppy).
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address, ip_network

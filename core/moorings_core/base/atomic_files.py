@@ -1,7 +1,5 @@
 """Atomic, durable file writes: after a crash a file has its old content or the new one, never a part."""
 
-from __future__ import annotations
-
 import os
 import threading
 from collections.abc import Iterator

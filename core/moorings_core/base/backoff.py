@@ -1,7 +1,5 @@
 """Exponential back-off: the delays of every retry loop."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 MAX_EXPONENT = 100

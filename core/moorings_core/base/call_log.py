@@ -3,8 +3,6 @@
 It can be published: it has no parameter, response body or error message, since those name accounts and resources.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -4,8 +4,6 @@ The network registers a listener for a pod's address. A DNS server awaits it bef
 `servers` while it runs. A server that knows nothing of this is safe: no address is admitted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ It is left to that library only where the path has zip files or eggs.
 Source: the PyPA specifications "Entry points" and "Recording installed projects".
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

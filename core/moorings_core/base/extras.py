@@ -3,8 +3,6 @@
 It names the libraries and never moorings itself: moorings is on no package index, so that name would install someone else's code.
 """
 
-from __future__ import annotations
-
 import shlex
 import sys
 from importlib.util import find_spec

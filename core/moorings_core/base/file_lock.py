@@ -1,7 +1,5 @@
 """Locks between processes. The kernel releases one when its file is closed or its holder dies. Source: flock(2)."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ One module, so that an operator or a reviewer finds every bound in one place. Wh
 stands beside it. Limits of one algorithm's own data (history kept, batch sizes) stay with the algorithm.
 """
 
-from __future__ import annotations
-
 MAX_HEADER_BYTES = 64 * 1024
 """Request line and headers of one HTTP request"""
 

@@ -1,7 +1,5 @@
 """Structured logs: a fixed event, facts as fields, one line each on stderr ("time level component event key=value ...")."""
 
-from __future__ import annotations
-
 import logging
 import sys
 import time

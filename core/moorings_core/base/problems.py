@@ -7,8 +7,6 @@ Lease; both record Events, and `moorings cluster status` prints it. A backend th
     problems.clear("gateway")  # when it works again, and in a `finally` when the component stops
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 
 MAX_MESSAGE = 500

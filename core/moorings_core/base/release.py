@@ -4,8 +4,6 @@ Data without a format version has version 1: release 0.1.0 recorded one only in 
 increments the version, and comes with a migration from all earlier ones.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Suggestions for a mistyped name, for error messages: "did you mean ...?"."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 

@@ -3,8 +3,6 @@
 And work that ends where something else happens.
 """
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import time

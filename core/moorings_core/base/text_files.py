@@ -5,8 +5,6 @@ all of them, so a reader that knows what is a comment can take such a file where
 Source: The Unicode Standard 15, chapters 2.6 and 23.8 (byte-order mark); RFC 7468, section 2 (PEM).
 """
 
-from __future__ import annotations
-
 import codecs
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Time slices on the event loop: a loop over many objects yields to other tasks every few milliseconds."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 

@@ -1,7 +1,5 @@
 """A copy of a cluster in which pods are scheduled, preempted and replaced by their controllers, without time passing. Pure."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass

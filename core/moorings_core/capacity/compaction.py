@@ -4,8 +4,6 @@ Machines are taken in a random order, so that a smaller cell has the same mix of
 binary, and so assumes that a load that fits also fits on more machines.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter
 from collections.abc import Callable, Sequence

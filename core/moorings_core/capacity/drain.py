@@ -4,8 +4,6 @@ A disruption comes back to its budget when the evicted pod's replacement has a n
 Source of the rules: the eviction subresource, `api/writing/eviction.py`.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 

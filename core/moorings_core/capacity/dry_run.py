@@ -3,8 +3,6 @@
 A dry run on the cluster itself would need the right to create pods, and could not know a namespace or a class of the same manifest.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress

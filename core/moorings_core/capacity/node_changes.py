@@ -1,7 +1,5 @@
 """The nodes that `--add-nodes` and `--remove-nodes` stand for. Pure."""
 
-from __future__ import annotations
-
 import itertools
 import math
 import re

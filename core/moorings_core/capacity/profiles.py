@@ -1,7 +1,5 @@
 """The scheduling profiles by which the verbs decide."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.client.resources import CONFIG_MAPS

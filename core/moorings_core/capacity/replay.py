@@ -4,8 +4,6 @@ At each moment tasks end and machines go, then the trace's rows come, then waiti
 preempted, or whose machine goes, waits again and then runs from its start. Scheduling, starting and stopping take no time.
 """
 
-from __future__ import annotations
-
 import heapq
 import itertools
 import math

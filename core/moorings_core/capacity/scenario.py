@@ -1,7 +1,5 @@
 """One question of `moorings what-if`, and its answer on a snapshot."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

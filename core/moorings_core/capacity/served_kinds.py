@@ -1,7 +1,5 @@
 """Refuses manifests of kinds that the cluster does not serve, as `kubectl apply` does."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

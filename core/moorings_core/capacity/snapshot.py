@@ -1,7 +1,5 @@
 """A snapshot of a cluster: what its scheduler, its admission plugins and its DaemonSet controller read. Only lists are asked for."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 from collections import defaultdict

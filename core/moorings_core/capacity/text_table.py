@@ -1,7 +1,5 @@
 """Tables and durations for people."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.terminal.output import aligned, line_width

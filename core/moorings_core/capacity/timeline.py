@@ -1,7 +1,5 @@
 """What a replay remembers, in memory that does not grow with the length of the trace. Pure."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 docs/reference/capacity.md has the columns. Source of the quoting: RFC 4180.
 """
 
-from __future__ import annotations
-
 import csv
 import math
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The lines of a text file of any length, gzipped or not, in the encodings of `text_files`. Source: RFC 1952 (gzip's first bytes)."""
 
-from __future__ import annotations
-
 import gzip
 import io
 import zlib

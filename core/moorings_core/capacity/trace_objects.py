@@ -1,7 +1,5 @@
 """The Nodes and Pods that the rows of a trace stand for. Pure."""
 
-from __future__ import annotations
-
 from moorings_core.kubernetes.scheduler.state.pod_resources import CPU, PODS
 from moorings_core.ports.objects import Object
 

@@ -1,7 +1,5 @@
 """The values in a trace's cells. Each parser raises ValueError with what it expected. Pure."""
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime
 

@@ -1,7 +1,5 @@
 """The pods and claims that a workload's controller would create, and which pods of the same name it would keep. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """How `moorings --help` groups the commands, and what is suggested for a command that does not exist."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from moorings_core.base.suggestions import nearest

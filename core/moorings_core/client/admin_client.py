@@ -1,7 +1,5 @@
 """An administrator's client for the length of one operation."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Informer of the ConfigMap with the cluster file, by which a node's network, proxy, storage and cloud are swapped."""
 
-from __future__ import annotations
-
 from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.ports.client import Client
 

@@ -1,7 +1,5 @@
 """Passwords of the cluster file, as nodes read them."""
 
-from __future__ import annotations
-
 import base64
 
 from moorings_core.config import cluster_map

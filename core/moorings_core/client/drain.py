@@ -4,8 +4,6 @@ Source: k8s.io/kubectl pkg/drain: filters.go (DaemonSets, mirror pods, pods with
 PodDisruptionBudget are answered with 429 and tried again).
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable, Collection, Sequence
 from contextlib import asynccontextmanager, suppress

@@ -1,7 +1,5 @@
 """The health that a node's removal has to restore. It is kept on the Node, or a repeated command would start from the harm of the first."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from contextlib import suppress
 

@@ -5,8 +5,6 @@ more than ten different messages for one reason in ten minutes are combined; eve
 Objects and messages are remembered by their hashes of 64 bits, in less than half the memory.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

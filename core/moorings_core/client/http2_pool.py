@@ -4,8 +4,6 @@ Its handshake offers only `h2`, because moorings' server prefers HTTP/1.1. Where
 through a proxy that ends TLS, the caller gets None and uses HTTP/1.1.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections.abc import Mapping

@@ -3,8 +3,6 @@
 For components that call slow things (CSI drivers, clouds); controllers that only compute have their own framework.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Awaitable, Callable, Hashable

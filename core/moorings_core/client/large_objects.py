@@ -1,7 +1,5 @@
 """Large objects: which are, and the worker thread in which controllers and the scheduler work on them while the event loop answers."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import pickle

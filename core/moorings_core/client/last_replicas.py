@@ -1,7 +1,5 @@
 """Keeps a workload serving while the node that has all of its replicas is drained, even if it has no PodDisruptionBudget."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 

@@ -5,8 +5,6 @@ cannot make two leaders (client-go tools/leaderelection). A leader that cannot r
 anybody else may begin, as renew < duration.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Lists a collection in pages."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 
 from moorings_core.ports.client import Client

@@ -1,7 +1,5 @@
 """Publishes this process's `problems` in the API: as Events, and on a Node as the condition ComponentFailing."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """The built-in resources that moorings' own components use, by name."""
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Resource
 
 BINDINGS = Resource("", "v1", "bindings", "Binding", True)

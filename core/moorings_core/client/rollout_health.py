@@ -1,7 +1,5 @@
 """The health that rolling restarts have to keep. It is stored, or a repeated command would accept the first one's harm and spread it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from contextlib import suppress
 

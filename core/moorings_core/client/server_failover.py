@@ -3,8 +3,6 @@
 The servers are the endpoints of the Service `kubernetes`, and the one in the kubeconfig. They are kept in a file for the next start.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import random

@@ -1,7 +1,5 @@
 """Whether a server's data directory belongs to the cluster that a client talks to."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from moorings_core.base.pki.trust_bundle import certificates_of

@@ -4,8 +4,6 @@ Over HTTP/1.1 each watch is a connection with a TLS handshake of its own. Each c
 starts and stops by itself; the watch lasts while any of them runs.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Hashable
 

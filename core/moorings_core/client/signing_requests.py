@@ -1,7 +1,5 @@
 """Asks for a certificate by a CertificateSigningRequest."""
 
-from __future__ import annotations
-
 import base64
 
 from moorings_core.ports.client import Client

@@ -1,7 +1,5 @@
 """Reads what the cluster's events say is wrong with an object."""
 
-from __future__ import annotations
-
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object
 

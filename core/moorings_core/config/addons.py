@@ -1,7 +1,5 @@
 """Addons of a cluster: what runs beside the API server or on nodes without being part of moorings. Cloud and gateway are two."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Literal, NamedTuple

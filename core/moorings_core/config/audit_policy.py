@@ -1,7 +1,5 @@
 """The audit policy file: rules that set how a request is recorded. Source: audit.k8s.io/v1 Policy."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path

@@ -3,8 +3,6 @@
 Errors are ranges with which the cluster can't work; warnings are those where some addresses will not be reached.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from ipaddress import IPv4Network, IPv6Network, ip_address, ip_network, summarize_address_range
 from itertools import islice

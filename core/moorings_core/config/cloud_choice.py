@@ -1,7 +1,5 @@
 """Which cloud a cluster uses, and which ones it leaves, as the ConfigMap kube-system/moorings says. Pure."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from copy import deepcopy

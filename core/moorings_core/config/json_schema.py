@@ -3,8 +3,6 @@
 Source: JSON Schema 2020-12.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from .backends import installed

@@ -1,7 +1,5 @@
 """The labs and the server of this machine, among which commands choose. Labs come by the entry point group moorings.kubeconfig."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from importlib import import_module

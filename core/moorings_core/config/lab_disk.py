@@ -1,7 +1,5 @@
 """The size of a lab node's disk."""
 
-from __future__ import annotations
-
 from moorings_core.base.values.quantity import to_int
 
 MIN_SIZE = 128 << 20

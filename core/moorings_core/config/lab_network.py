@@ -1,7 +1,5 @@
 """The fields of the cluster file's section `lab` that connect a lab to its machine: subnet, egress and hostPorts."""
 
-from __future__ import annotations
-
 from ipaddress import IPv4Network, ip_network
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The rules of the section `machines` that span several fields."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from moorings_core.ports.cluster import ClusterConfig

@@ -3,8 +3,6 @@
 They are mounted on first use, because swaps and `apply` name new ones while the node runs. On hosts nothing happens here.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterator, Mapping

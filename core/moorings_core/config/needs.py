@@ -1,7 +1,5 @@
 """What the backends need of a machine, as they declare it (see `ports.needs`)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 Transports share `network.parameters`, since a cluster may be swapped from one to another: a name that any of them has is right.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from operator import attrgetter
 from typing import Any, NamedTuple

@@ -3,8 +3,6 @@
 Source: docker run --publish; k3d's --port with its node filters.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 

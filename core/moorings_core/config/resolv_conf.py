@@ -1,7 +1,5 @@
 """Upstream DNS servers, as resolv.conf and the cluster file name them. Source: resolv.conf(5)."""
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Collection, Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Shapes in words, as rows of a reference table, and as JSON Schema 2020-12."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

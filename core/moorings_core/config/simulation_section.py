@@ -1,7 +1,5 @@
 """The schema of simulated nodes in the cluster file: entries of lab.nodes with `runtime: simulated`, and lab.simulation."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Which storage drivers the nodes of a cluster run, as the ConfigMap kube-system/moorings says. Pure."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Refuses a lab's topology that can't be built or can't work, with the line of the entry that is to change. Pure."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from ipaddress import ip_network

@@ -3,8 +3,6 @@
 An existing cluster keeps the file that it has: `load_text` accepts what an earlier release accepted, without these checks.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence

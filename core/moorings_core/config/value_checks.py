@@ -3,8 +3,6 @@
 New input is refused for them. A cluster that has one stored runs on with it and reports it, so the parsers must not make these checks.
 """
 
-from __future__ import annotations
-
 import functools
 import math
 import re

@@ -1,7 +1,5 @@
 """The lines of `moorings cluster status` about backups of volumes."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace

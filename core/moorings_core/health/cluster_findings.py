@@ -1,7 +1,5 @@
 """What needs attention in a cluster, each with the command for it. Pure."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace

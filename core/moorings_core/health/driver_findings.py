@@ -1,7 +1,5 @@
 """Calls to storage drivers that fail while an object still waits for them, as when a cloud refuses disks. Pure."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

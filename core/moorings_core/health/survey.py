@@ -1,7 +1,5 @@
 """All findings about a cluster. The command and the metrics both come from `survey`."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Mapping

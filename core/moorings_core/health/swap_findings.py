@@ -1,7 +1,5 @@
 """Swaps that have left their section half changed, or unchanged."""
 
-from __future__ import annotations
-
 from moorings_core.ports.findings import Finding
 from moorings_core.ports.objects import name_of
 from moorings_core.swaps.backend_swap import Phase, last_begun, last_effective, phase_of, status_of

@@ -1,7 +1,5 @@
 """The lines of `moorings cluster status` about volumes and their moves. Nodes report abnormal volumes themselves."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime
 

@@ -3,8 +3,6 @@
 Pythons built against an older glibc, such as conda-forge's, have no `os.memfd_create`, though the machine's C library has the function.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """A packet socket for ARP on a range of interfaces. Source: packet(7); linux/filter.h."""
 
-from __future__ import annotations
-
 import ctypes
 import socket
 import struct

@@ -4,8 +4,6 @@ ping(8) computes round trips from that time (SO_TIMESTAMP), and would not see ho
 Source: net/socket.c, __sock_recv_timestamp; linux/bpf.h. The hook, tcx, needs Linux 6.6.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 import struct

@@ -3,8 +3,6 @@
 Source: openat2(2), Linux 5.6; fsopen(2) and fsmount(2), Linux 5.2. Their numbers are the same on all architectures.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 import struct

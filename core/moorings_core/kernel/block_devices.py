@@ -1,7 +1,5 @@
 """Block devices of any kind, by any path that leads to them. Source: Documentation/ABI/stable/sysfs-block, scsi_device's `rescan`."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import stat

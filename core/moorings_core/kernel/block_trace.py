@@ -4,8 +4,6 @@ Events come through perf ring buffers, which end with the process. The device's 
 Source: perf_event_open(2); include/trace/events/block.h; Documentation/block/stat.rst.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import struct

@@ -4,8 +4,6 @@ libbpf by ctypes: it is there wherever iproute2 is, and reads what clang writes.
 Source: bpf(2), libbpf's bpf.h and libbpf.h, linux/bpf.h.
 """
 
-from __future__ import annotations
-
 import ctypes
 import errno
 import os

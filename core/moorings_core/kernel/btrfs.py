@@ -3,8 +3,6 @@
 Calls block: run them in a thread. Paths are of directories on a btrfs file system. Source: linux/btrfs.h, linux/btrfs_tree.h.
 """
 
-from __future__ import annotations
-
 import ctypes
 import errno
 import fcntl

@@ -4,8 +4,6 @@ The program is the filter of sockets that subscribe to the notifications. The ke
 socket's buffer is full. Source: Linux net/netlink/af_netlink.c, do_one_broadcast.
 """
 
-from __future__ import annotations
-
 import errno
 import socket
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 Source: linux/netfilter/nfnetlink_conntrack.h, nf_conntrack_tcp.h; Linux nf_conntrack_netlink.c, ctnetlink_create_conntrack.
 """
 
-from __future__ import annotations
-
 import errno
 import socket
 from contextlib import suppress

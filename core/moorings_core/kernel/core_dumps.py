@@ -3,8 +3,6 @@
 Source: core(5), setrlimit(2). The kernel passes the limit on to a handler of a piped core_pattern, and systemd-coredump(8) honours it.
 """
 
-from __future__ import annotations
-
 import resource
 
 

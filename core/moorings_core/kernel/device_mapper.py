@@ -3,8 +3,6 @@
 Calls block. Source: linux/dm-ioctl.h, Documentation/ABI/testing/sysfs-block-dm.
 """
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import os

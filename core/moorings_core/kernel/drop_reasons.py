@@ -4,8 +4,6 @@ A frame crosses veth pairs, bridges and tunnels within its sender's system call,
 Source: include/trace/events/skb.h and net.h; include/net/dropreason-core.h.
 """
 
-from __future__ import annotations
-
 import mmap
 import re
 import struct

@@ -1,7 +1,5 @@
 """Offload features of links that only the ethtool ioctl can switch. Source: linux/ethtool.h, linux/sockios.h."""
 
-from __future__ import annotations
-
 import ctypes
 import fcntl
 import socket

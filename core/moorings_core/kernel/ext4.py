@@ -3,8 +3,6 @@
 Source: Documentation/filesystems/ext4/super.rst, Documentation/admin-guide/ext4.rst, e2fsck(8).
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import struct

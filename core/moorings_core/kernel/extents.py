@@ -3,8 +3,6 @@
 Source: lseek(2) (SEEK_DATA), fallocate(2), ioctl_iflags(2), Documentation/filesystems/fiemap.rst; linux/btrfs.h and btrfs_tree.h.
 """
 
-from __future__ import annotations
-
 import ctypes
 import errno
 import fcntl

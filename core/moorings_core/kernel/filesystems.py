@@ -3,8 +3,6 @@
 Calls block: run them in a thread. Source: ioctl_fsfreeze(2) (linux/fs.h), ioctl_ficlone(2), xfs_fs.h, linux/btrfs.h, ext4.h.
 """
 
-from __future__ import annotations
-
 import ctypes
 import errno
 import fcntl

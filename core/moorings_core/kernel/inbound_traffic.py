@@ -3,8 +3,6 @@
 Source: proc_net(5) and RFC 4022 (tcpPassiveOpens); sock_diag(7), linux/inet_diag.h, linux/tcp.h (struct tcp_info).
 """
 
-from __future__ import annotations
-
 import math
 import struct
 from collections.abc import Collection

@@ -4,8 +4,6 @@ cgroup v1 has no such thing: there every group counts by itself, and writes thro
 Source: Documentation/admin-guide/cgroup-v2.rst, IO Interface Files.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from pathlib import Path

@@ -3,8 +3,6 @@
 Calls block: run them in a thread. Source: loop(4), linux/loop.h.
 """
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import os

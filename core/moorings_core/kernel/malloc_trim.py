@@ -4,8 +4,6 @@ An allocator keeps what a busy moment needed; a process that runs for months alo
 Source: malloc_trim(3), mallopt(3), glibc.
 """
 
-from __future__ import annotations
-
 import ctypes
 
 TRIM_THRESHOLD = -1

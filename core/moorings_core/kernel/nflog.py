@@ -3,8 +3,6 @@
 Source: linux/netfilter/nfnetlink_log.h, net/netfilter/nfnetlink_log.c.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 import struct

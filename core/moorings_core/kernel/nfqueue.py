@@ -3,8 +3,6 @@
 Source: linux/netfilter/nfnetlink_queue.h, net/netfilter/nfnetlink_queue.c.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import socket

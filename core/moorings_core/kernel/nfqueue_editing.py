@@ -3,8 +3,6 @@
 The kernel segments a packet and completes its checksum before it is read. Source: net/netfilter/nfnetlink_queue.c.
 """
 
-from __future__ import annotations
-
 import struct
 from functools import cache
 

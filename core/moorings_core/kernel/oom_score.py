@@ -3,8 +3,6 @@
 Source: proc(5), oom_score_adj: it is inherited over fork and exec, and raising it needs no privilege; choom(1) of util-linux.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Sequence
 from contextlib import suppress

@@ -5,8 +5,6 @@ kube-apiserver and the kubelet among them, raise it by themselves and start othe
 Source: golang.org/src/syscall/rlimit.go and exec_linux.go, prlimit(1), systemd-system.conf(5) (DefaultLimitNOFILE).
 """
 
-from __future__ import annotations
-
 import resource
 import shutil
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 Source: pcap_compile(3PCAP); Linux, Documentation/networking/filter.rst.
 """
 
-from __future__ import annotations
-
 import ctypes
 import socket
 import struct

@@ -1,7 +1,5 @@
 """Packets described by bytes at fixed offsets, as a classic BPF program and as nft text. Source: networking/filter.rst; nft(8)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

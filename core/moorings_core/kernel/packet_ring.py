@@ -4,8 +4,6 @@ A ring stamps every frame as it passes. SO_TIMESTAMP takes effect only some time
 Source: networking/packet_mmap.rst; net/packet/af_packet.c, tpacket_rcv; net/core/dev.c, net_enable_timestamp.
 """
 
-from __future__ import annotations
-
 import mmap
 import socket
 import struct

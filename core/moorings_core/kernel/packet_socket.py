@@ -3,8 +3,6 @@
 One socket serves all interfaces: their frames stay in order, and a link that goes down is no error. Source: packet(7), socket(7).
 """
 
-from __future__ import annotations
-
 import socket
 import struct
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 Source: prctl(2), PR_SET_PDEATHSIG. Set by setpriv(1) of util-linux: Python between fork and exec is not safe in a process with threads.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 import shutil

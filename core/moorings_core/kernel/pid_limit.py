@@ -1,7 +1,5 @@
 """The kernel's limit of processes and threads. Source: proc(5), pid_max and threads-max."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 

@@ -3,8 +3,6 @@
 Source: proc_pid_cmdline(5); proc_pid_stat(5), arg_start and arg_end. PR_SET_MM could move that area, but needs CAP_SYS_RESOURCE.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 from collections.abc import Sequence

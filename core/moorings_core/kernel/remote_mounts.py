@@ -4,8 +4,6 @@ A thread that asks such a file system for anything, be it whether it is mounted,
 is mounted is read from the mount table. Source: mount(8), umount(8), nfs(5); k8s.io/mount-utils, CleanupMountWithForce.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import shutil

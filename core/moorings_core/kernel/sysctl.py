@@ -3,8 +3,6 @@
 Source: Documentation/networking/ip-sysctl.rst.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 ROOT = Path("/proc/sys")

@@ -1,7 +1,5 @@
 """Moves one thread between pairs of a network and a mount namespace. Source: setns(2), unshare(2)."""
 
-from __future__ import annotations
-
 import os
 import weakref
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The kernel's tracepoints as perf events, which end with the process. Source: perf_event_open(2); Documentation/trace/events.rst."""
 
-from __future__ import annotations
-
 import ctypes
 import errno
 import fcntl

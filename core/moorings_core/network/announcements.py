@@ -14,8 +14,6 @@ keep them together, whatever the order of events and however old each node's vie
 Both functions are pure, the goal on a given view and the one step that is safe now; `transport_keeper` carries out the steps.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace

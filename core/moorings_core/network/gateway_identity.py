@@ -1,7 +1,5 @@
 """What a Node says about the identity of its gateway. The gateway and the network policies have to read it alike. Pure."""
 
-from __future__ import annotations
-
 from ipaddress import ip_network
 
 from moorings_core.base.addresses import parse_address

@@ -3,8 +3,6 @@
 The Node names a port only while load balancers may use it. Before and after that, a pod would reach it unjudged, as a port of its own node.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import contextmanager
 

@@ -1,7 +1,5 @@
 """The peers of one node, kept as Nodes come and go: a change resolves only the Nodes whose outcome it may alter."""
 
-from __future__ import annotations
-
 import asyncio
 from bisect import bisect_left
 from collections.abc import Collection, Iterable, Mapping, Sequence

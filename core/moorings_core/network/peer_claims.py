@@ -1,7 +1,5 @@
 """Which Nodes claim the same addresses or tunnel MAC. Pure."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections.abc import Iterable, Iterator
 

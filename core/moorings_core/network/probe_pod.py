@@ -5,8 +5,6 @@ Only descriptors keep the namespace alive, so a killed agent leaves nothing of i
 Source: RFC 792 and RFC 4443 (echo); raw(7); ip(7), IP_MTU_DISCOVER; connect(2), EINPROGRESS.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import selectors

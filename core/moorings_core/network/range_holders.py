@@ -5,8 +5,6 @@ that is the same as: a claim is granted if it is the first of all within its ran
 within each block is kept, in a binary tree, and a decision does not look at the other claims.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections import Counter
 from collections.abc import Collection, Iterator

@@ -1,7 +1,5 @@
 """Limits the calls into a node's transports. They run one at a time, so one that hangs holds up all others."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable

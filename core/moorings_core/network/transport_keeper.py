@@ -3,8 +3,6 @@
 Data: the choice and Nodes in; annotations of the own Node out; transports found by entry point act on the kernel.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence

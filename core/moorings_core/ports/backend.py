@@ -18,8 +18,6 @@ The group `moorings.disks` is for storage backends: its functions have no contex
 What a backend can do besides is a function of a Protocol: `Preflight` here, `network.NetworkBackend`, `proxy.StandaloneProxy`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Protocol, TypeVar, runtime_checkable
 

@@ -4,8 +4,6 @@ An entry point of the group `moorings.backup`, named as the scheme of `server.ba
 If it also has `create_in_cloud(config, backend, parameters)`, that is called instead, with the cluster's section `cloud`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Protocol
 

@@ -3,8 +3,6 @@
 It outlives the cluster, so it is no part of `find_cluster`, `destroy` or `resources`. All calls block, and raise MooringsError.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Protocol, runtime_checkable
 

@@ -4,8 +4,6 @@ An entry point of the group `moorings.cleanup` is a `Cleanup`. It is called when
 that nothing is left.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path

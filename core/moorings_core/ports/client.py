@@ -3,8 +3,6 @@
 Every failure is an `errors.ApiError`. Selectors are strings in the API's own syntax ("app=web,tier!=db").
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Literal, NamedTuple, Protocol

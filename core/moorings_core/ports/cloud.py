@@ -5,8 +5,6 @@ values in which it plans: `plan(desired, desired)` is empty, and applying an ope
 Contract suite: moorings_testing.contracts.cloud.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Generic, Protocol, TypeVar, runtime_checkable

@@ -1,7 +1,5 @@
 """The cluster file as typed, immutable values; `config` reads, checks and defaults it. Durations are seconds."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from ipaddress import ip_network

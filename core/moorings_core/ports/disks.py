@@ -10,8 +10,6 @@ process or of one that has died, that is awaited first: what was asked for last 
 machine at once: how many of these calls the cloud takes is known here. `resize` and `modify` may run at the same time for one disk.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple, Protocol, runtime_checkable

@@ -25,8 +25,6 @@ Source: Kubernetes DNS-Based Service Discovery 1.1.0 (github.com/kubernetes/dns,
 Contract suite: moorings_testing.contracts.dns.
 """
 
-from __future__ import annotations
-
 import ipaddress
 from enum import Enum
 from typing import Protocol, runtime_checkable

@@ -1,7 +1,5 @@
 """The section `machines` of the cluster file: what `moorings cluster create` installs a cluster on."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

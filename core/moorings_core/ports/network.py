@@ -5,8 +5,6 @@ for *other nodes'* pod ranges go. That is what makes transports exchangeable und
 Contract suite: moorings_testing.contracts.network.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, Protocol, runtime_checkable

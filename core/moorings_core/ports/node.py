@@ -1,7 +1,5 @@
 """What a backend that runs on a node is given."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

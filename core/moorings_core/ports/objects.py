@@ -1,7 +1,5 @@
 """Kubernetes objects as every component sees them: JSON trees, named by a resource and a key."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple

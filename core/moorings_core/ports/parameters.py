@@ -5,8 +5,6 @@ file imports none. The two may also be registered apart, under NAME in `moorings
 declaration goes on working: nothing is known of its parameters, so any are passed on.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum

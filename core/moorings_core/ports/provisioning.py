@@ -12,8 +12,6 @@ call is then repeated by a process that has only the cluster file: so every reso
 it exists. Errors are MooringsError, with the cloud's reason and what to do.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum

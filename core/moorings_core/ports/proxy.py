@@ -5,8 +5,6 @@ traffic policies, terminating endpoints, topology hints) is settled before, so a
 Contract suite: moorings_testing.contracts.proxy.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass

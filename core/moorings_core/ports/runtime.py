@@ -3,8 +3,6 @@
 Contract suite: moorings_testing.contracts.runtime.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path

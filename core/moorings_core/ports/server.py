@@ -1,7 +1,5 @@
 """What a backend that runs beside the API server is given."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from .client import Client

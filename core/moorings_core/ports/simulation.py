@@ -1,7 +1,5 @@
 """Simulated nodes in the cluster file, and the names by which other components know them. Durations are seconds."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple

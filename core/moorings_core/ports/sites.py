@@ -1,7 +1,5 @@
 """Sites: groups of nodes that reach each other by their InternalIPs. The main site has the cloud's machines, and no name."""
 
-from __future__ import annotations
-
 from .objects import Object, annotation_of, labels_of
 from .simulation import REAL_NODES
 

@@ -4,8 +4,6 @@ Such a backend declares `controller_in_server` and is a `ControlledFromServer`. 
 services on each node. One server at a time runs the controller and does the work of upstream's sidecars for it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path

@@ -5,8 +5,6 @@ crashes. "Acknowledged means durable": when `commit` has returned, a power cut l
 Contract suite: moorings_testing.contracts.store.
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A lab's switches, routers and links as the cluster file gives them, with racks and sites written out."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from .links import LinkProperties

@@ -1,7 +1,5 @@
 """The BackendSwap object, typed. Its schema is in api/apiextensions/backend_swap_crd.py. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from enum import StrEnum
 from typing import Any, TypedDict, cast

@@ -4,8 +4,6 @@ Storage has a queue of its own, because volumes move for hours and depend on no 
 by traffic that crosses the others.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Hashable, Mapping, Sequence
 from contextlib import suppress

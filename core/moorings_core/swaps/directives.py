@@ -4,8 +4,6 @@ Both use the annotation `moorings.dev/swap-PORT`: on the cluster's ConfigMap it 
 The directive stands beside the cluster file so that one write changes both, and nodes need neither another watch nor more rights.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field

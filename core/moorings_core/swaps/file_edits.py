@@ -1,7 +1,5 @@
 """Turns an edit of the cloud or the store in the stored cluster file into a BackendSwap. Earlier releases' commands swap that way."""
 
-from __future__ import annotations
-
 import asyncio
 
 from moorings_core.base import problems

@@ -8,8 +8,6 @@ async with SwapFollower(client, "dns", node) as follower:
         await follower.changed.wait()
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """What a swap would take away, from the capabilities that its two backends declare. Only reads, in a server or in a command."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Sequence
 from functools import partial
 

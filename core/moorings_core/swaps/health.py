@@ -1,7 +1,5 @@
 """The health check of a swap. Its baseline is in the swap's status, so that another server can continue with it."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 

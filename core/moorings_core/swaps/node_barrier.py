@@ -1,7 +1,5 @@
 """Which nodes have done a stage, kept as Nodes change: a change costs the same in a cluster of any size. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from heapq import nsmallest
 

@@ -1,7 +1,5 @@
 """The loop of a node's port whose backends are tasks of the agent: do each assignment, report it, and do it again after a failure."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Collection, Mapping

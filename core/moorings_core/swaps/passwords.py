@@ -1,7 +1,5 @@
 """The passwords of a swap's two choices. They stay in the cluster's Secret, under keys of that swap, until it has ended. Pure."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Mapping
 from typing import Literal

@@ -1,7 +1,5 @@
 """Leads one swap through its phases. A phase is stored before its step runs, so any server can go on from the status alone."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Callable, Coroutine

@@ -1,7 +1,5 @@
 """What the probes of Services and DNS share."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Awaitable, Callable

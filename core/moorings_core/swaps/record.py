@@ -1,7 +1,5 @@
 """The controller's copy of one BackendSwap, and the writes of its status."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import UTC, datetime, timedelta
 

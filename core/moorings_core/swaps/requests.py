@@ -1,7 +1,5 @@
 """A client's side of swaps: create a BackendSwap and watch it. A client that goes away changes nothing."""
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 import time

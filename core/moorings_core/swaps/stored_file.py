@@ -1,7 +1,5 @@
 """Writes to the cluster's ConfigMap and Secret. Each changes only its own part, on the version that it has read."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """A swap as commands make it: created or attached to, and its status told as lines of progress."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict
 from collections.abc import Callable

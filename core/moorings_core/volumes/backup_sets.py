@@ -1,7 +1,5 @@
 """Sets of backups: one VolumeBackup for each claim, all with the same spec.set, which are taken at one instant. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from moorings_core.base.component_helpers.volume_marks import GROUP, awaits_data, move_of

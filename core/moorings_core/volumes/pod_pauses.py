@@ -3,8 +3,6 @@
 The request is a lease. A pod runs again LEASE_SECONDS after the annotation last changed, whichever process has died.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from moorings_core.ports.objects import Object, annotation_of, condition_of

@@ -3,8 +3,6 @@
 A *task* is a VolumeBackup, a VolumeRestore or a RepositoryRequest. One mover pod carries it out and reports in status.mover.
 """
 
-from __future__ import annotations
-
 import re
 from calendar import monthrange
 from typing import TypedDict

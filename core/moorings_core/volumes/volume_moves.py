@@ -1,7 +1,5 @@
 """VolumeMoves: phases, and the labels and annotations by which the controller, the agents and the command line know their objects."""
 
-from __future__ import annotations
-
 from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.component_helpers.volume_marks import FORGOTTEN, FORMER, ROLE, role_of
 from moorings_core.ports.objects import Object, annotation_of, labels_of, resource_version_of, status_of

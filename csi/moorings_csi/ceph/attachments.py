@@ -8,8 +8,6 @@ which it removes only once that client is on the blocklist. RADOS orders all ope
 has lost the image, or the controller learns of the client. Two controllers that attach at once exclude each other in the same way.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass
 from errno import ENOENT

@@ -3,8 +3,6 @@
 Source: Ceph's doc/dev/network-protocol.rst, by which a daemon sends its banner first; Linux's include/linux/ceph/msgr.h for the banners.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from contextlib import closing

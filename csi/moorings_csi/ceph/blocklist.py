@@ -5,8 +5,6 @@ behind NAT. A client that starts later gets the map with the entry, and an OSD s
 Source: OSDMonitor.cc, "osd blocklist"; OSDMap::apply_incremental, which keeps the expiry of an entry that is added again.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from datetime import UTC, datetime, timedelta

@@ -3,8 +3,6 @@
 Source: ceph-fuse(8), mount.fuse(8), mount.ceph(8), Documentation/filesystems/ceph.rst.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import shlex

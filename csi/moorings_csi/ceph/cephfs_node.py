@@ -1,7 +1,5 @@
 """The node's side of `cephfs`: how `shared_node` mounts a volume."""
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What `moorings uninstall` removes of `ceph` and `cephfs` once the volumes are unmounted. The data stays in Ceph."""
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 

@@ -4,8 +4,6 @@ Ceph's Python bindings are distribution packages, which a virtual environment do
 The key is in a configuration file that exists only in memory, never in an argument or a variable. Source: ceph(8), rbd(8), rados(8).
 """
 
-from __future__ import annotations
-
 import errno
 import json
 import os

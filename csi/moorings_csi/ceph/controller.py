@@ -1,7 +1,5 @@
 """The CSI Controller service of both backends. Calls for one volume take turns, and a repeated call joins the one under way."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from functools import partial

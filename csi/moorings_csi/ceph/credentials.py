@@ -1,7 +1,5 @@
 """The user and key for a call: those in its CSI secrets. Snapshot classes need not name a Secret, and unstaging gets none."""
 
-from __future__ import annotations
-
 import base64
 import re
 from collections.abc import Mapping, Sequence

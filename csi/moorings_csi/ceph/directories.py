@@ -9,8 +9,6 @@
 Source: "CephFS Quotas" and "CephFS Snapshots" in Ceph's documentation.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import shutil

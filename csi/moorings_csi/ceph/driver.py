@@ -3,8 +3,6 @@
 It starts without asking Ceph anything, so a node whose Ceph is away still serves its other volumes.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace

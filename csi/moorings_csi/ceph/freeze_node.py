@@ -1,7 +1,5 @@
 """The node's side of `freeze_protocol`."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Callable, Sequence

@@ -7,8 +7,6 @@
 A node thaws by its own clock, so a controller that dies or is cut off can't leave it frozen.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass

@@ -4,8 +4,6 @@ Ceph's own group snapshots hold writers by the exclusive lock, which these image
 The group's record is written once the RBD snapshots are known to be of one instant. Without it they are discarded and taken again.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The steps of a group snapshot in Ceph, each for all of its images at once. They raise StorageError."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """Maps images by the kernel's RBD client. Source: rbd(8), "Kernel rbd (krbd) options"; Documentation/ABI/testing/sysfs-bus-rbd."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from contextlib import suppress

@@ -4,8 +4,6 @@ DIRECTORY/NAME.json     a mapping: how it was made, and its client's address onc
 DIRECTORY/NAME.ended    the note of a client that has ended, and may be on the blocklist
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import time

@@ -1,7 +1,5 @@
 """`storage[].parameters` of the backends `ceph` and `cephfs`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

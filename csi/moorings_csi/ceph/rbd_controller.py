@@ -1,7 +1,5 @@
 """The CSI Controller service of `ceph`: it also attaches images to nodes, and fences the nodes that it takes them from."""
 
-from __future__ import annotations
-
 import re
 from functools import partial
 

@@ -1,7 +1,5 @@
 """The CSI Node service of `ceph`: maps an image, and treats its device like any disk."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from functools import partial

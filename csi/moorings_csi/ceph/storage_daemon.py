@@ -4,8 +4,6 @@ The daemon detaches from the agent and outlives it. It caches nothing, so a comp
 status before the daemon is known to answer: with Ceph away that would wait. Source: qemu-storage-daemon(1), BlockdevOptionsRbd.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

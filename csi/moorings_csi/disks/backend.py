@@ -1,7 +1,5 @@
 """The storage backends `gce`, `aws` and `libvirt`: disks of the cloud that the nodes are machines of."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -6,8 +6,6 @@ else on it is never written to. Superblocks: ext4 (Documentation/filesystems/ext
 its own last.
 """
 
-from __future__ import annotations
-
 import os
 import struct
 from collections.abc import Iterator, Sequence

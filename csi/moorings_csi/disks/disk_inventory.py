@@ -1,7 +1,5 @@
 """The Inventory service for disks."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from moorings_core.base.protos import csi_pb2 as csi

@@ -3,8 +3,6 @@
 Parameters beside those of the cloud: driver (the driver's name), attachLimit (volumes a node takes at most).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import partial

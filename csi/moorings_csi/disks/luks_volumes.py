@@ -1,7 +1,5 @@
 """LUKS on disks: the controller notes it in a volume's context, by which nodes know it. The header takes its space from the disk."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.base.protos import csi_pb2 as csi

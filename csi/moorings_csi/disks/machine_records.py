@@ -3,8 +3,6 @@
 The value is JSON: {"version": 1, "providerID": ..., "boot": ..., "id": ..., "zone": ..., "limit": ...}.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Callable

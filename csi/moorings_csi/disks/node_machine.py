@@ -1,7 +1,5 @@
 """The machine that a node runs on: its Node in the API says which one, by spec.providerID. No metadata service is asked."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass
 from functools import partial

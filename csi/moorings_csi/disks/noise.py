@@ -9,8 +9,6 @@ Noise can't be told from ciphertext, so a disk is written to only if two things 
 While the extents are being zeroed, the first block holds a mark. Users can't forge it, because LUKS or the file system owns that block.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from pathlib import Path

@@ -4,8 +4,6 @@ A caller that has given up tries again, and joins the call that is under way, or
 of its own, the first could take effect after what was asked for later: a disk would be attached again after it was detached.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field

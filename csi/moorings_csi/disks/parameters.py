@@ -1,7 +1,5 @@
 """`storage[].parameters` of backends whose volumes are disks of a cloud. Names of class parameters are those of the vendors' drivers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """CreateVolume requests as requests for disks, and disks as CSI volumes. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from moorings_core.base.protos import csi_pb2 as csi

@@ -1,7 +1,5 @@
 """Fills a new logical volume with a copy or with zeros, so that nothing remains of what its extents held before."""
 
-from __future__ import annotations
-
 import errno
 import threading
 from pathlib import Path

@@ -6,8 +6,6 @@
 Source: lvm(8) for the characters of tags; lvchange(8).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.base.component_helpers.claim_records import BLOCK

@@ -1,7 +1,5 @@
 """Holds a volume's writers while LVM takes a snapshot. Source: dmsetup(8), suspend."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager

@@ -4,8 +4,6 @@ The nodes of a lab share a kernel and its devices. There each name stands for a 
 root/volumes/NAME@ID.pv behind a loop device, and the machine's groups and devices are never used.
 """
 
-from __future__ import annotations
-
 import os
 import secrets
 import threading

@@ -1,7 +1,5 @@
 """Locations of volumes: GROUP for thick ones, GROUP/POOL for thin ones. Whether they exist, and what they can take. Calls block."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.base.log import get_logger

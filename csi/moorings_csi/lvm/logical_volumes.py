@@ -4,8 +4,6 @@ Each has the tag moorings.data=DATA from its creation on, as has the temporary o
 with a record's tag are ever changed or removed. Source: lvcreate(8), lvextend(8), lvmthin(7).
 """
 
-from __future__ import annotations
-
 import re
 import threading
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Watches the locations that are in use, and reports their problems: on the Node, as Events, and in `moorings cluster status`."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """`storage[].parameters` of the backend `lvm`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Adds blank devices to a volume group. Nothing is ever wiped or forced. Source: pvcreate(8), wipefs(8), open(2) on O_EXCL."""
 
-from __future__ import annotations
-
 import errno
 import os
 import secrets

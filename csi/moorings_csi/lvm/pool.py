@@ -4,8 +4,6 @@ A thin copy in the source's pool shares its blocks. Every other copy is a full o
 origin and slow its writes down. Logical volumes stay active until they are deleted.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext

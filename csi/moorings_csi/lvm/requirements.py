@@ -1,7 +1,5 @@
 """Whether this machine has the kernel and the programs for LVM."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """When a thin pool is warned about, and what it can still take. Pure. Source: lvmthin(7); lvs(8) for the letters of lv_attr."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from .volume_group import LogicalVolume

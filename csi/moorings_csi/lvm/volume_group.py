@@ -1,7 +1,5 @@
 """One volume group, by LVM's commands. Calls block. Source: lvm(8), lvs(8), lvmreport(7)."""
 
-from __future__ import annotations
-
 import json
 import os
 import threading

@@ -1,7 +1,5 @@
 """The CSI Controller service for directories on NFS exports."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial

@@ -7,8 +7,6 @@
 volume.json is written first and removed last, so an interrupted call can be repeated.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import time

@@ -1,7 +1,5 @@
 """The CSI driver for NFS, as a component of the agent or standalone (`moorings csi --pool nfs`)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path

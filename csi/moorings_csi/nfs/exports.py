@@ -1,7 +1,5 @@
 """Mounts volumes, and runs `worker` on exports. Source: nfs(5)."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

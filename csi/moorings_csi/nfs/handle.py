@@ -1,7 +1,5 @@
 """The id of an NFS volume: SERVER:PATH/DIRECTORY, as DeleteVolume gets nothing else. Pure."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """`storage[].parameters` of the backend `nfs`."""
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from functools import partial

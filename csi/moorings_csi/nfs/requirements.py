@@ -1,7 +1,5 @@
 """Whether this machine can mount NFS."""
 
-from __future__ import annotations
-
 import shutil
 
 from moorings_core.kernel import filesystems, remote_mounts

@@ -4,8 +4,6 @@ With root_squash the server treats root as nobody, who may not empty other users
 user id, as the pod would do it. That changes the id of the whole process, so this runs only in `worker`. Source: exports(5).
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import stat

@@ -3,8 +3,6 @@
 It is started in a mount namespace of its own, so the mount ends with it however it ends. It prints one `Outcome` as JSON.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sys

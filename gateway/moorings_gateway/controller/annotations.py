@@ -1,7 +1,5 @@
 """The annotations of an Ingress or route by their names without prefix: which were read, and which were invalid."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import TypeVar
 

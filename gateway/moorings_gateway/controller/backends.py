@@ -1,7 +1,5 @@
 """Backends: references to ports of Services, with their protocol and BackendTLSPolicy. Source: GEP-1911, GEP-1897"""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorings_core.client.resources import SERVICES

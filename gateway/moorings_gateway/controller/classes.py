@@ -1,7 +1,5 @@
 """IngressClasses and GatewayClasses, and the frontends that all Ingresses share. Source: networking.k8s.io/v1 IngressClass"""
 
-from __future__ import annotations
-
 from moorings_core.client.resources import SERVICES
 from moorings_core.ports.gateway import CLASS, CONTROLLER, INGRESS_SERVICE, NAMESPACE
 from moorings_core.ports.objects import Key, Object, status_of

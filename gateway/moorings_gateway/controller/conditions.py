@@ -1,7 +1,5 @@
 """Status conditions, and the problems that they report."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import NamedTuple

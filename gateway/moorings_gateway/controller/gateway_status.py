@@ -1,7 +1,5 @@
 """The statuses of a Gateway and of its ListenerSets. Source: the Gateway API's GatewayConditionType and ListenerConditionType"""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.ports.objects import Object, Resource, key_of, status_of

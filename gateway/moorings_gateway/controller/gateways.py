@@ -1,7 +1,5 @@
 """The reconciler of a Gateway: its frontends and certificates, its Service, and the statuses of it and its ListenerSets."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 

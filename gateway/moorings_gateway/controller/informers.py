@@ -1,7 +1,5 @@
 """The controller's informers: what it keeps of each kind, and its indexes."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial

@@ -1,7 +1,5 @@
 """Chooses the certificates of an Ingress' hosts: one is served only for names that it has, as in ingress-nginx."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

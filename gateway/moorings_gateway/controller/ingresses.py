@@ -3,8 +3,6 @@
 Source: networking.k8s.io/v1 IngressSpec. Where Ingresses have the same host and path the one that had the host first wins.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any, cast

@@ -4,8 +4,6 @@ What exists is left as it is, so CRDs of another version or channel can be appli
 version are replaced, when the experimental channel is chosen: the way back would drop fields of stored routes.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES

@@ -1,7 +1,5 @@
 """The references of a listener: route kinds, certificates, CAs for clients' certificates."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from moorings_core.ports.objects import Object

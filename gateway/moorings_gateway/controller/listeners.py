@@ -3,8 +3,6 @@
 Source: the Gateway API's GatewaySpec.Listeners ("distinct listeners") and ListenerSetSpec.Listeners (precedence).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 

@@ -3,8 +3,6 @@
 Its traffic policy is Local, so the data plane sees the clients' addresses.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterator, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """Which nodes may read the fragments, which hold private keys: those that serve."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.client.resources import NODES, ROLE_BINDINGS

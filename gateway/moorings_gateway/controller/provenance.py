@@ -1,7 +1,5 @@
 """Checks the owner annotation, which anybody who may edit an object can write or copy."""
 
-from __future__ import annotations
-
 from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, SECRETS, SERVICES
 from moorings_core.ports.gateway import LOCAL_CA, NAMESPACE
 from moorings_core.ports.objects import Key, Object, Resource, key_of

@@ -1,7 +1,5 @@
 """References to other objects: ReferenceGrants, certificates in Secrets, CA certificates in ConfigMaps."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Sequence
 from typing import NamedTuple

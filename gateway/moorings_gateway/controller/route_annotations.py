@@ -1,7 +1,5 @@
 """Annotations that Ingresses and routes share: what the Gateway API has no field for. Source: ingress-nginx's annotations.md"""
 
-from __future__ import annotations
-
 import re
 
 from moorings_core.ports.objects import Object

@@ -1,7 +1,5 @@
 """The rules of routes as rules of the model: matches, filters, backends. Source: the Gateway API's HTTPRouteRule and GRPCRouteRule"""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

@@ -3,8 +3,6 @@
 Source: the Gateway API's ParentReference and RouteConditionType.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from moorings_core.ports.gateway import CONTROLLER

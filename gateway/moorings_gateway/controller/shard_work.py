@@ -1,7 +1,5 @@
 """The reconcilers that exist once for each shard of nodes, and when they are due."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, ROLE_BINDINGS, SERVICES

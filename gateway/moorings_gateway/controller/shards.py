@@ -3,8 +3,6 @@
 Each shard has its own EndpointSlices and RoleBinding. These are the only record: a start reads from them where each node is.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Collection, Iterable
 

@@ -1,7 +1,5 @@
 """What a swap asks about the controller. It is read from the API, because the controller may run in another server."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Annotations that ask for an access restriction which the gateway does not enforce. Their object is closed, not served without it."""
 
-from __future__ import annotations
-
 import re
 
 from moorings_core.ports.objects import Object

@@ -1,7 +1,5 @@
 """Values in routes and annotations. Each function returns the value as the model has it, or raises ValueError with what was expected."""
 
-from __future__ import annotations
-
 import re
 from ipaddress import ip_network
 

@@ -4,8 +4,6 @@ Only frontends stand in its configuration. Rules are entries of maps, and backen
 through the runtime API; users' text is percent-encoded there. Common rules are served by map lookups (`native_entries`), others by lua/.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 from pathlib import Path

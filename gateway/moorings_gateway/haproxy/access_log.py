@@ -4,8 +4,6 @@ HAProxy 2.6 clears O_APPEND of a descriptor that it logs to (fd_set_nonblock in 
 before it. So it writes to a pipe, and a process that ends with it appends to the file.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import shutil

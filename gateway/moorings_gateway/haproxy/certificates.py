@@ -4,8 +4,6 @@ Loading a key takes milliseconds, so hosts with the same certificate share lines
 name before the old one is deleted. The first line is the default, which can only be replaced. Source: management.txt, "add ssl crt-list"
 """
 
-from __future__ import annotations
-
 import base64
 import zlib
 from collections.abc import Collection, Iterator

@@ -1,7 +1,5 @@
 """HAProxy's configuration, as a pure function of frontends, slots and settings. Source: HAProxy 2.6's configuration.txt"""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path

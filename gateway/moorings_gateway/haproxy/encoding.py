@@ -1,7 +1,5 @@
 """Users' text on its way to HAProxy: only letters, digits and a few signs reach a configuration, map or command."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from functools import lru_cache

@@ -8,8 +8,6 @@ rules.map   HOST|FRONTEND+PATH   the rules with the ids of their slots, for Lua;
 An ENTRY is one of `native_entries`, which may refer to ranges.map and origins.map, or "-", which leaves the request to Lua.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping
 from functools import partial

@@ -7,8 +7,6 @@ SLOT|ROUTE                                           forwards
 >STATUS|ROUTE|LOCATION|uri                           redirects; with "uri", path and query are appended
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

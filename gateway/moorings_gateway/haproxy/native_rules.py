@@ -4,8 +4,6 @@ They decide only what is certain. A refused client, an OPTIONS request and an un
 in its slot, when that can no longer happen. Source: HAProxy 2.6's configuration.txt, sections 4.2 and 7.3.
 """
 
-from __future__ import annotations
-
 from .native_entries import CORS_HEADERS, ORIGINS, RANGES, REDIRECT_CODES
 
 UNUSUAL_PATH = r"'/[./]|\.\.|[^\w/!$&\x27()*+,;=:@\[\].~-]|^.{4096}'"

@@ -3,8 +3,6 @@
 What is searched is a request's path in lower case, with "?" appended. The order of rules is that of lua/matching.lua.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 Source: HAProxy 2.6's management.txt, sections 3 and 4 (-x, -sf, SIGUSR1).
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

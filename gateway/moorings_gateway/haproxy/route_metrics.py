@@ -1,7 +1,5 @@
 """Metrics by route, from the stick table in which HAProxy counts them. A reload resets them. Source: management.txt, "show table\""""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Iterator, Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Kinds of slots: what HAProxy can't change in a running backend, its mode and its rules. Source: HAProxy 2.6's configuration.txt"""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from moorings_gateway.model import Actions, Retry, Target

@@ -3,8 +3,6 @@
 Each process gets a new State, so its files depend on the table and the endpoints alone, not on the changes that led there.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from moorings_gateway.node.endpoints import Endpoints

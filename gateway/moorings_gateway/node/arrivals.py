@@ -1,7 +1,5 @@
 """Whether new connections still arrive at node ports. Source: Linux's Documentation/networking/proc_net_tcp.rst"""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The gateway's component in the agent: on a selected node it feeds the data plane, and says on the Node which ports it serves."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

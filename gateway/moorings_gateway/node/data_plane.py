@@ -1,7 +1,5 @@
 """What a data plane has to provide, and what it is given."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from typing import Protocol, runtime_checkable
 

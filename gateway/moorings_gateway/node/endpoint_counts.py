@@ -1,7 +1,5 @@
 """The endpoints of one port of a Service with several slices, kept as slices change. Pure."""
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Collection, Iterable, Sequence
 from itertools import islice

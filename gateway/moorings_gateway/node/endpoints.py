@@ -1,7 +1,5 @@
 """The endpoints of Services' ports. Source: discovery.k8s.io/v1 EndpointConditions, KEP-1669"""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 
 from moorings_core.ports.dns import SERVICE_NAME

@@ -1,7 +1,5 @@
 """Gives the changes of fragments and EndpointSlices to a data plane, as many at once as have come."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress

@@ -1,7 +1,5 @@
 """The addresses from which the data plane connects to endpoints. By them, network policies tell it from its node."""
 
-from __future__ import annotations
-
 import errno
 import socket
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Each client address gets a flow: a socket connected to one endpoint, until it is idle or the endpoint goes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import random

@@ -1,7 +1,5 @@
 """`moorings_labs.apply_changes`: applies a file to a running cluster. The steps are planned anew from the cluster's state."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

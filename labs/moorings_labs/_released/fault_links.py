@@ -1,7 +1,5 @@
 """`moorings_labs.faults.links` of release 06c70b10."""
 
-from __future__ import annotations
-
 from moorings_labs.faults import healing, injection
 from moorings_labs.faults.planning import Request
 from moorings_labs.faults.records import Options

@@ -1,7 +1,5 @@
 """The released names of `access.direct_apply`."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import NamedTuple

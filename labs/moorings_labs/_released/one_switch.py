@@ -1,7 +1,5 @@
 """The names of `moorings_labs.network` that know only labs with one switch."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass

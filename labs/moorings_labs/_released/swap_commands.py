@@ -1,7 +1,5 @@
 """`moorings_labs.cli.swap`: the verbs of `moorings swap`."""
 
-from __future__ import annotations
-
 from moorings_core.cli import swap as verbs_of_core
 from moorings_core.cli.swap_storage import storage
 

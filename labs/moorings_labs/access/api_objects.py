@@ -1,7 +1,5 @@
 """Lists a lab's objects without kubectl and without an event loop."""
 
-from __future__ import annotations
-
 import http.client
 from urllib.parse import quote, urlencode
 

@@ -1,7 +1,5 @@
 """Waits until a lab's Ingresses can be reached, and says how."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Says why pods are not Ready. Source: the Kubernetes API reference, PodStatus and ContainerState."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from moorings_core.base.component_helpers.conditions import is_ready

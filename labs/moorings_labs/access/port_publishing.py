@@ -3,8 +3,6 @@
 The forwarder is one process alongside the nodes, with a directory and a cgroup as if it were a node: `down` ends it like the others.
 """
 
-from __future__ import annotations
-
 import errno
 import json
 import os

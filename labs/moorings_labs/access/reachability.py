@@ -1,7 +1,5 @@
 """Says why the machine does not reach a lab whose server runs: a routing rule or a firewall of the machine."""
 
-from __future__ import annotations
-
 import socket
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Bundled cluster files and manifests: next to the package in the repository, inside the package once it is installed."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from moorings_core.base.compatibility.moved_modules import names_moved_to

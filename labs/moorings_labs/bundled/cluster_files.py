@@ -1,7 +1,5 @@
 """Finds a cluster file by its path, or by the name of a bundled example or topology."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

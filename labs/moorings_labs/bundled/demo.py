@@ -3,8 +3,6 @@
 It leaves the lab up for its user to try; run again, it does everything again on the lab that is there.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 import subprocess

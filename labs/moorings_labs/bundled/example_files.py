@@ -1,7 +1,5 @@
 """Lists and copies the bundled examples and topologies."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import tempfile

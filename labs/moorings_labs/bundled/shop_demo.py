@@ -1,7 +1,5 @@
 """`moorings demo --like`: the example shop, unchanged, on each of some platforms. Every statement on the screen is checked."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 Source: Ceph's "Manual Deployment" and configuration reference; src/auth/Crypto.cc for the format of keys.
 """
 
-from __future__ import annotations
-
 import base64
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Writes a lab's own Ceph into the entries of `storage` that name no monitors. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

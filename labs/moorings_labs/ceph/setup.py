@@ -1,7 +1,5 @@
 """Sets up Ceph for moorings with the commands and caps of docs/guides/ceph.md. Every step can be repeated."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Released names of options that are now in core."""
 
-from __future__ import annotations
-
 from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.values.durations import seconds_of
 

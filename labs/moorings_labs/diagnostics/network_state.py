@@ -1,7 +1,5 @@
 """Interfaces, routes, rules and connections of a lab's devices and pods, as the usual programs print them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path

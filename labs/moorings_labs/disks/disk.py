@@ -1,7 +1,5 @@
 """Where a node's disk is, and the proof that a directory is on it."""
 
-from __future__ import annotations
-
 import errno
 import os
 from collections.abc import Iterator

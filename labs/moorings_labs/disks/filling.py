@@ -4,8 +4,6 @@ ext4 is told to keep every block for itself, so that a program gains nothing by 
 a name, which goes with this process or at the next mount. Source: admin-guide/ext4.rst, reserved_clusters; open(2), O_TMPFILE.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 from contextlib import ExitStack, suppress

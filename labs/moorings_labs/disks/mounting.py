@@ -5,8 +5,6 @@ The loop device lives only as long as a mount of it. Every mount namespace that 
 the mount point ends them all. Source: mount_namespaces(7), "Restrictions on mount namespaces"; loop(4), LO_FLAGS_AUTOCLEAR.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """A power cut as a disk sees it: what was not synced is lost."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass

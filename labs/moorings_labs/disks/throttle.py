@@ -4,8 +4,6 @@ A limit of cgroup v2 holds for all groups below. One of v1 holds for one group, 
 Source: Documentation/admin-guide/cgroup-v2.rst, io.max; cgroup-v1/blkio-controller.rst; block/stat.rst.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The volumes and pools that are files on a node's disk, with devices and file systems of their own."""
 
-from __future__ import annotations
-
 import errno
 import os
 from collections.abc import Iterator

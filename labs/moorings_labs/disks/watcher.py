@@ -3,8 +3,6 @@
 It runs outside the node, so that neither the node's faults hit it nor its own calls count, and ends with the node.
 """
 
-from __future__ import annotations
-
 import errno
 import shutil
 import socket

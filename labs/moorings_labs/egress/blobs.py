@@ -4,8 +4,6 @@ Source: containerd, content/local/store.go (blobs/ALGORITHM/HEX; ingest/*/ref, t
 remotes/handlers.go (the ingest is opened before the request is sent, and its ref ends in the digest).
 """
 
-from __future__ import annotations
-
 import os
 import threading
 import time

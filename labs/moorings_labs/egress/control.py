@@ -1,7 +1,5 @@
 """Opens and closes a lab. Every step is idempotent, so the next `up` finishes one that was interrupted."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

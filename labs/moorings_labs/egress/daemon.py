@@ -1,7 +1,5 @@
 """The process of an open lab: `python -m moorings_labs.egress.daemon LAB`. It is restarted to follow new settings."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import subprocess

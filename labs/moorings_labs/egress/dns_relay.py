@@ -3,8 +3,6 @@
 It asks from the machine's namespace, so a resolver on loopback (systemd-resolved, dnsmasq, Docker's) works, with its split DNS.
 """
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Sequence
 from pathlib import Path

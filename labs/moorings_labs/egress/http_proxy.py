@@ -3,8 +3,6 @@
 Source: golang.org/x/net/http/httpproxy (both cases of the names, values without a scheme, ranges in NO_PROXY); crypto/x509, root_unix.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from urllib.parse import SplitResult, quote, urlsplit
 

@@ -5,8 +5,6 @@ Source: OCI distribution-spec, "Pull"; containerd, remotes/docker: resolver.go (
 credentials), fetcher.go (the first host's error is the one reported), httpreadseeker.go (a body that ends early is resumed by Range).
 """
 
-from __future__ import annotations
-
 import re
 import socket
 from collections.abc import Mapping

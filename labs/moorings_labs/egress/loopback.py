@@ -1,7 +1,5 @@
 """The names of the machine's loopback. Inside a node they would mean that node. Source: hosts(5); RFC 6761, 6.3."""
 
-from __future__ import annotations
-
 import socket
 from contextlib import suppress
 from functools import cache

@@ -1,7 +1,5 @@
 """Whether a lab is open or closed: by MOORINGS_LAB_EGRESS, then by its cluster file, then by how it was created."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What the nodes read of a lab's way out: their resolv.conf, and the proxy variables of their programs."""
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import json

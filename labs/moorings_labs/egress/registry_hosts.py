@@ -1,7 +1,5 @@
 """The hosts.toml files of an open lab: shared images first, and registries on the machine's loopback. Source: containerd, docs/hosts.md."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Collection
 from urllib.parse import urlsplit

@@ -1,7 +1,5 @@
 """What a lab's way out follows. `up` records it, so that a node which is started from another shell gets the same."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Mapping

@@ -3,8 +3,6 @@
 Source: slirp4netns(1) (its gateway is the range's address 2, the guest usually 100); nft(8).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from contextlib import suppress
 from ipaddress import IPv4Network

@@ -1,7 +1,5 @@
 """Narrows the catalog to the steps that this lab and machine can take, and says why the others are left out."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """The pods through which the built-in judges see the cluster, whatever application it runs. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.ports.objects import Object

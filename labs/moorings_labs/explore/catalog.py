@@ -1,7 +1,5 @@
 """The steps that a search can draw in a lab, and how the user restricts them."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace

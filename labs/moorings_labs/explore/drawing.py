@@ -1,7 +1,5 @@
 """Draws rounds from a seed, and prefers what it has not drawn. Pure: the same seed and families give the same rounds."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from random import Random

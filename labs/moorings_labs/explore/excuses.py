@@ -1,7 +1,5 @@
 """Which failures the steps of a round explain, and for how long. Pure."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass, field
 from enum import Enum, Flag, auto

@@ -1,7 +1,5 @@
 """What a lab has that steps can aim at. Names are written as faults take them, and sorted, so that a seed means the same in each lab."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 

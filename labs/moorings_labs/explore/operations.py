@@ -1,7 +1,5 @@
 """The steps that are not faults: what an operator does to a cluster, with the usual commands."""
 
-from __future__ import annotations
-
 import json
 import secrets
 from collections.abc import Callable

@@ -4,8 +4,6 @@ The whole machine may wait for CPUs, or only the pods, as beside a server that s
 Source: the kernel's Documentation/accounting/psi.rst, through `patience`, or else getloadavg(3); Documentation/scheduler/sched-stats.rst.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections import deque

@@ -1,7 +1,5 @@
 """Calls a function again and again in a thread, and keeps its recent results."""
 
-from __future__ import annotations
-
 import inspect
 import threading
 import time

@@ -3,8 +3,6 @@
 Source of the XML: the elements that pytest's --junitxml writes, which CI services read.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from itertools import combinations
 from xml.etree import ElementTree

@@ -1,7 +1,5 @@
 """What a search was asked to do, and what it has found."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """One run: a new lab, a trial in it, and the lab's removal."""
 
-from __future__ import annotations
-
 import time
 import warnings
 from collections.abc import Callable, Iterable, Iterator

@@ -1,7 +1,5 @@
 """Writes a finding as a pytest file."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import os

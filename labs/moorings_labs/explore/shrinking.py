@@ -4,8 +4,6 @@ Each replay costs a new lab, so the likeliest reductions come first, and there a
 Source of the halving: Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input" (2002).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 

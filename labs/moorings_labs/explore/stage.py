@@ -1,7 +1,5 @@
 """What the steps and the judges of one trial share."""
 
-from __future__ import annotations
-
 import itertools
 import subprocess
 import threading

@@ -1,7 +1,5 @@
 """Plays rounds of steps in one lab while the judges watch. The search and the tests that it saves both use this."""
 
-from __future__ import annotations
-
 import json
 import os
 import time

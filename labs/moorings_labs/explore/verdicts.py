@@ -1,7 +1,5 @@
 """The ways in which a trial or a search can end badly."""
 
-from __future__ import annotations
-
 import time
 
 from moorings_core.ports.errors import MooringsError

@@ -1,7 +1,5 @@
 """`Cluster.fault`: injects and heals a fault for a test, and reports errors as the command would."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

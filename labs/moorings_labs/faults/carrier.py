@@ -1,7 +1,5 @@
 """`link-down`: one end of a veth is set down, and the other loses its carrier. Source: drivers/net/veth.c, veth_close."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection, Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ A time namespace shifts only the monotonic clocks (time_namespaces(7)). containe
 the C library for it. Source: libfaketime's README, sections 4b and 4c.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from functools import partial

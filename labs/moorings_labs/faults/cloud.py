@@ -1,7 +1,5 @@
 """Faults of a lab's cloud. Their records are the truth: the cloud's process reads them, also after its own restart."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """What the components in a node's agent have for themselves: a fault there hits one of them and leaves their process alone."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from moorings_labs.lab import Lab, NoSuchNode

@@ -4,8 +4,6 @@ Changed are the calls that only files take: a plain write(2) succeeds and its fs
 a child at its execve(2), or it would follow containerd into `kubectl exec`. Source: strace(1), section Tampering; fsync(2).
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 import shutil

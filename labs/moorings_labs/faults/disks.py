@@ -1,7 +1,5 @@
 """The faults of disks. On a node with a disk they happen to that; for one program, or without a disk, `disk_tracers` imitates them."""
 
-from __future__ import annotations
-
 import asyncio
 from abc import abstractmethod
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """`partition`, `loss`, `reject` and `reset`: each fault has nftables tables of its own, with a counter."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 

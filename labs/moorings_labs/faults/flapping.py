@@ -1,7 +1,5 @@
 """The keeper's thread that switches faults with `--every` off and on."""
 
-from __future__ import annotations
-
 import time
 from contextlib import suppress
 

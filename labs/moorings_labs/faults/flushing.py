@@ -1,7 +1,5 @@
 """Deletes a component's nftables tables and unix sockets, as a firewall's reload or a cleaner of /run does. Nothing heals it but itself."""
 
-from __future__ import annotations
-
 from moorings_cni import nat_rules
 from moorings_cni.network_policy import static_rules
 from moorings_core.base.terminal.plan_review import TEXT_PREVIEW, Preview

@@ -1,7 +1,5 @@
 """`freeze`: nodes and pods by the cgroup freezer, programs by SIGSTOP."""
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Sequence
 from dataclasses import replace

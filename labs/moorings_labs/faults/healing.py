@@ -1,7 +1,5 @@
 """`moorings fault heal`: chooses the faults to end. Healing what is healthy changes nothing."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Collection

@@ -1,7 +1,5 @@
 """Faults that choose packets as `partition` does, and hold back, damage or copy them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

@@ -4,8 +4,6 @@ Each change holds the faults' lock from its first record to its last. A process 
 change was interrupted, and heals it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Iterable, Sequence

@@ -3,8 +3,6 @@
 Its arguments are the lab's directory, by which the leak check knows it, and the lab's name.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

@@ -1,7 +1,5 @@
 """Starts a lab's `keeper`."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -3,8 +3,6 @@
 `others` are the lab's other active faults, of all kinds, oldest first. Faults nest because `apply` and `heal` take them into account.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """The table of the kinds of faults."""
 
-from __future__ import annotations
-
 from . import carrier, clocks, cloud, components, disks, drops, freezing, impairments, memory, power, shaping, strikes, unix_sockets
 from .kind import Kind
 from .records import FaultRecord

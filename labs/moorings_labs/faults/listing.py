@@ -1,7 +1,5 @@
 """What users are told about faults."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import asdict
 from datetime import UTC, datetime

@@ -3,8 +3,6 @@
 Without CAP_SYS_RESOURCE no oom_score_adj protects the agent, which is larger than most pods. So the pods' limit is reached first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 

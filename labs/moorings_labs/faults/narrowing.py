@@ -1,7 +1,5 @@
 """Reads a fault's ports, and a peer that is given by addresses."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from ipaddress import ip_network

@@ -4,8 +4,6 @@ Closing one waits 10 ms and more, until the kernel has freed the deleted rules. 
 They are not kept for longer, because they keep the namespace of a node that is off alive.
 """
 
-from __future__ import annotations
-
 import atexit
 import threading
 from collections.abc import Iterator

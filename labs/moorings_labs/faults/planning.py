@@ -1,7 +1,5 @@
 """From what a user asks for to a checked record. Changes nothing."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Any

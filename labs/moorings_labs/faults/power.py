@@ -1,7 +1,5 @@
 """`kill` of whole nodes: they are off until the fault heals."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 

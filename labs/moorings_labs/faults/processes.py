@@ -1,7 +1,5 @@
 """Faults of a node's programs: kill, freeze, a truncated state file."""
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The records of a lab's faults: one file each, written before anything is changed. Reading needs no lock."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Mapping

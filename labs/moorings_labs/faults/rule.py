@@ -1,7 +1,5 @@
 """A place and a match at which a fault takes packets."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 

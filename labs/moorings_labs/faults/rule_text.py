@@ -6,8 +6,6 @@ application        counts the packets that are not the cluster's own
 relay_leaving, ..  hold only the rule for the relay's queue, which has no text
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from moorings_cni import egress_rules, tunnel_device, wireguard_links

@@ -5,8 +5,6 @@ of these after destination NAT and before source NAT, so it has the addresses an
 Source: nft(8); net/netfilter/ipvs/ip_vs_core.c, ip_vs_ops4.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from ipaddress import ip_address, ip_network

@@ -1,7 +1,5 @@
 """`delay`, `rate` and `mtu`: each direction of a wire has its own properties, combined with the newest fault of each of these kinds."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import reduce

@@ -1,7 +1,5 @@
 """Faults that happen at once and leave nothing to heal: `kill` of programs and pods, `truncate` and `flush`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

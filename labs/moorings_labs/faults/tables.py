@@ -1,7 +1,5 @@
 """A fault's nftables tables, one for each namespace and family, and the relay's detours behind them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

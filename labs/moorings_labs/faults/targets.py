@@ -1,7 +1,5 @@
 """Resolves the target or peer of a fault: a rack, a device, a link or pods."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Cuts CNI or CSI off: a plain file stands in for its unix socket, and connections are refused. Source: unix(7), ECONNREFUSED."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Ends faults without a record: those of release 06c70b10, and of programs that call `processes.freeze` and the like themselves."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from moorings_core.kernel.namespaces import is_netns

@@ -1,7 +1,5 @@
 """The veth pairs that a fault of the network acts on: those that lead out of its target."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace

@@ -3,8 +3,6 @@
 A dynamically linked one is copied with its libraries: most Debian machines have one, and busybox-static would replace it.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection

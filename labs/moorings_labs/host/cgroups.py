@@ -7,8 +7,6 @@ LAB/NODE/kubepods   the pods, made by the runtime
 LAB/NODE/machine    what a bare machine sees as the root
 """
 
-from __future__ import annotations
-
 import errno
 import itertools
 import os

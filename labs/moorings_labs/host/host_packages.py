@@ -1,7 +1,5 @@
 """The distribution's packages of the programs that labs use, and the command that installs them."""
 
-from __future__ import annotations
-
 import os
 import platform
 from collections.abc import Iterable

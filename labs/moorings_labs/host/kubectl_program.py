@@ -1,7 +1,5 @@
 """Finds the kubectl that the demo and the fixtures run."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 from pathlib import Path

@@ -4,8 +4,6 @@ Reads only. A resource carries the id of the lab whose name or path it bears (""
 labs that are gone, `difference` finds everything that was added or removed between two calls, by any program.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Collection, Iterable, Iterator

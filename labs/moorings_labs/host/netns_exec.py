@@ -4,8 +4,6 @@ There /sys is mounted anew, without cgroups and with the network namespace's nam
 Source: iproute2, lib/namespace.c (netns_switch).
 """
 
-from __future__ import annotations
-
 import os
 import threading
 from functools import cache

@@ -1,7 +1,5 @@
 """The OCI runtime for containerd: crun where it is installed, as it starts a container in half of runc's time, else runc."""
 
-from __future__ import annotations
-
 import functools
 import re
 import shutil

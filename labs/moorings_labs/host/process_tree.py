@@ -1,7 +1,5 @@
 """Finds processes by their ancestry, for labs that have no cgroups. Source: proc_tid_children(5), proc_pid_status(5)."""
 
-from __future__ import annotations
-
 import os
 import re
 from contextlib import suppress

@@ -3,8 +3,6 @@
 Source: kind's guide "Rootless"; usermod(8); the kernel's Documentation/admin-guide/devices.txt and sysctl/user.rst.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Callable, Mapping

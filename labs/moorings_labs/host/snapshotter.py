@@ -4,8 +4,6 @@ That is so where the directory is on an overlay itself, as in a container of a C
 Documentation/filesystems/overlayfs.rst; containerd's docs/snapshotters.
 """
 
-from __future__ import annotations
-
 import functools
 import tempfile
 from pathlib import Path

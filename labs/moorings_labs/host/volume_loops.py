@@ -1,7 +1,5 @@
 """Detaches the loop devices of volumes, which outlive the namespaces of their node."""
 
-from __future__ import annotations
-
 import tempfile
 from pathlib import Path
 

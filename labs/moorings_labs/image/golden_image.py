@@ -3,8 +3,6 @@
 Importing images is what making nodes costs most (an archive read, unpacked and fsynced on each node); a copy is a matter of 20 ms.
 """
 
-from __future__ import annotations
-
 import hashlib
 import shutil
 import subprocess

@@ -3,8 +3,6 @@
 Source: github.com/distribution/reference (normalize.go: which names are short for what); docker-save(1), podman-save(1), ctr(8).
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Processor architectures of images. Source: the OCI image specification, config.md, which uses Go's names."""
 
-from __future__ import annotations
-
 import json
 import platform
 import tarfile

@@ -1,7 +1,5 @@
 """Image archives: builds small busybox images as docker archives, without a registry, and reads archives of users."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

@@ -1,7 +1,5 @@
 """The archives that a lab keeps for nodes that start later. An archive counts once the file with its names exists."""
 
-from __future__ import annotations
-
 import tempfile
 import time
 from contextlib import suppress

@@ -4,8 +4,6 @@ containerd takes an OCI layout's names as they are, so no pod would find `shop:1
 Source: the OCI image specification, image-layout.md; containerd, images/archive/importer.go and import.go (imageName).
 """
 
-from __future__ import annotations
-
 import io
 import json
 import re

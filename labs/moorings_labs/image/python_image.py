@@ -4,8 +4,6 @@ It is ten times the size of the busybox image, so only labs that ask for it get 
 Source: CPython, Modules/getpath.py (an interpreter finds its library relative to itself).
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import sysconfig

@@ -1,7 +1,5 @@
 """The `with` block of `lab.inside`."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import threading

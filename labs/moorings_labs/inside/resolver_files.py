@@ -1,7 +1,5 @@
 """A source's resolv.conf and hosts file. On a device, a Service has the address that `instruments.names` gives it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorings_core.client.resources import SERVICES

@@ -4,8 +4,6 @@ Mounts, unlike a patched `socket.getaddrinfo`, also reach C libraries and subpro
 and a changed nsswitch.conf since 2.33. Source: glibc's NEWS; mount_namespaces(7).
 """
 
-from __future__ import annotations
-
 import os
 import tempfile
 from contextlib import suppress

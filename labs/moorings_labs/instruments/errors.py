@@ -1,7 +1,5 @@
 """The errors and warnings of instruments."""
 
-from __future__ import annotations
-
 from moorings_core.ports.errors import MooringsError
 
 

@@ -1,7 +1,5 @@
 """What captures and loads have in common."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from types import TracebackType
 from typing import Self

@@ -1,7 +1,5 @@
 """Where traffic is sent from."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from moorings_core.kernel import bpf

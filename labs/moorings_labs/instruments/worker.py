@@ -3,8 +3,6 @@
 It ends by itself, and cleans up, once its owner is gone, however that has ended.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

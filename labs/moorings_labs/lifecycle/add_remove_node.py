@@ -3,8 +3,6 @@
 The state is written to disk first, as by `up`: an `add` that was killed is finished by the next `up`, a `remove` by the next `remove`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from collections.abc import Collection, Sequence

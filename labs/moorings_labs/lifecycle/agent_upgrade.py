@@ -1,7 +1,5 @@
 """Keeps a node's pods while its agent restarts with other code, and judges the node afterwards."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import ssl

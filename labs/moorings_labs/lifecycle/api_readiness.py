@@ -1,7 +1,5 @@
 """Waits for a lab's servers."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from dataclasses import replace

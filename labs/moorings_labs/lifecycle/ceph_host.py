@@ -1,7 +1,5 @@
 """The host `ceph` of a lab: adds it as `node add` would, has its Ceph set up, and gives the cluster the Secrets. All can be repeated."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Sequence

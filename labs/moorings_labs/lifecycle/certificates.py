@@ -1,7 +1,5 @@
 """Certificates of a lab: created once and kept in its directory; `up` issues those again that a long pause has let expire."""
 
-from __future__ import annotations
-
 import ipaddress
 from datetime import UTC, datetime
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Which of doctor's checks a cluster file depends on."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial

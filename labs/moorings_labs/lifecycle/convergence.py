@@ -1,7 +1,5 @@
 """Waits until the kernels of BGP routers have every route with all of its next hops. Established sessions alone do not show that."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Collection, Iterator, Mapping

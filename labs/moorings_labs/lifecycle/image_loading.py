@@ -1,7 +1,5 @@
 """Imports images into a lab's nodes: at once into those that run, and into the others when they start."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """The three-way merge by which `up -f` keeps the results of `moorings swap`. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """What a lab's links and servers need of the machine, checked before anything is created."""
 
-from __future__ import annotations
-
 from moorings_core.base import programs
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_labs.ceph import daemons

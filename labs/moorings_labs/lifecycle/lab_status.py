@@ -1,7 +1,5 @@
 """The status of labs and their nodes: what this machine says, and what the API says when it answers."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Gives a running lab its own Ceph, for `swap storage` and `apply`."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Locks: one process changes a lab at a time, and one gives out lab numbers."""
 
-from __future__ import annotations
-
 import os
 import threading
 import time

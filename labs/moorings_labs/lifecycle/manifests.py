@@ -1,7 +1,5 @@
 """Applies `lab.manifests` with kubectl, and waits until their workloads and load balancers serve."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Sequence

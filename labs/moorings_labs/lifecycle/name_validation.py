@@ -4,8 +4,6 @@ Labs are named as docker names containers. A lab that is there keeps its name, w
 Source: moby, daemon/names (RestrictedNamePattern).
 """
 
-from __future__ import annotations
-
 import re
 
 from moorings_core.base.compatibility.moved_modules import names_moved_to

@@ -1,7 +1,5 @@
 """Preflight checks of a cluster file against this machine, before `up` creates anything."""
 
-from __future__ import annotations
-
 import re
 import socket
 from collections.abc import Sequence

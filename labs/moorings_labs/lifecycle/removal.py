@@ -3,8 +3,6 @@
 The state goes last: a removal that was interrupted is one that `down` finishes.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor

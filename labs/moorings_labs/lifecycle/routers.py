@@ -1,7 +1,5 @@
 """Starts a lab's routers, and enters them. A router is a network namespace; with BGP it has a bird, in a cgroup as if it were a node."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from pathlib import Path

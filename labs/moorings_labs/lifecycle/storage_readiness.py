@@ -4,8 +4,6 @@ A node is Ready before its CSI drivers have registered and published their capac
 pods with new claims, and a local volume keeps such a pod on the other node for good.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress

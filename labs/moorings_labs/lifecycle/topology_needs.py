@@ -1,7 +1,5 @@
 """What a topology needs of this machine and of the pod network, checked before anything is created."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorings_core.config.errors import ConfigError

@@ -1,7 +1,5 @@
 """Brings the processes of a running lab to the installed code, as part of `up`. Pods, containerd and the nodes' PID 1 keep running."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from dataclasses import dataclass

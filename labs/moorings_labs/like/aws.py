@@ -1,7 +1,5 @@
 """The double of AWS as a lab's `Cloud`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from ipaddress import IPv4Network
 

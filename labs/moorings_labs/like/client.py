@@ -1,7 +1,5 @@
 """The client outside: the user's workstation, with an SSH key and credentials that are valid only in the lab."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Sequence

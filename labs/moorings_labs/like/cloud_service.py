@@ -1,7 +1,5 @@
 """A lab's cloud at work: the double with its saved state, and the rounds that make the lab match it."""
 
-from __future__ import annotations
-
 import threading
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """What a cloud's API says, in terms that are the same for all clouds, and what the lab needs of a double."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol

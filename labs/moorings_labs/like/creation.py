@@ -1,7 +1,5 @@
 """Creates a lab that imitates a platform: with a running cluster, or empty."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace

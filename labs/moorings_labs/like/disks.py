@@ -3,8 +3,6 @@
 Source of the names: "Use symbolic links to access disks" (Google Cloud); "Map Amazon EBS volumes to NVMe device names".
 """
 
-from __future__ import annotations
-
 import os
 import threading
 from collections.abc import Mapping

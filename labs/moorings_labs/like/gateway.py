@@ -1,7 +1,5 @@
 """The switch's namespace as the platform's router."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from moorings_core.base import programs

@@ -1,7 +1,5 @@
 """The double of Compute Engine as a lab's `Cloud`."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping, Sequence
 

@@ -5,8 +5,6 @@ Sources in Google Cloud's documentation: "VPC firewall rules" (priorities; a sou
 "Use startup scripts on Linux VMs".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

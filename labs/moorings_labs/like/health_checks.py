@@ -1,7 +1,5 @@
 """The health checks of load balancers. They leave the router with the cloud's source address, and pass the machine's firewall."""
 
-from __future__ import annotations
-
 import socket
 import struct
 from collections.abc import Collection

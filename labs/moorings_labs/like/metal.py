@@ -1,7 +1,5 @@
 """The bare hosts of an empty lab like metal: those that a cluster file lists, at its addresses, or some in the lab's subnet."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from ipaddress import IPv4Address, IPv4Network, ip_address

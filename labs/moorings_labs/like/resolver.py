@@ -1,7 +1,5 @@
 """The DNS server of a cloud's machines. It knows the names of load balancers, and no others: the lab is closed."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Callable, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Makes the lab's router, and the routes that a guest agent keeps in each machine, match a cloud's state."""
 
-from __future__ import annotations
-
 import configparser
 import json
 from collections.abc import Collection

@@ -6,8 +6,6 @@ backends serve when none is healthy), "IP addresses" (an external address is one
 AWS: "Security group rules", "NAT instances" (source/destination checks), "Health checks for Network Load Balancer target groups".
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from moorings_labs.layout import Layout

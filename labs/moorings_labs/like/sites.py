@@ -1,7 +1,5 @@
 """Sites beside a lab's cloud: their nodes are no instances, and reach the cloud at its external addresses."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from moorings_core.ports.topology import MAIN_SWITCH

@@ -1,7 +1,5 @@
 """When the packets of one direction arrive, and which never do. Pure; it computes as netem does with a rate (netem_enqueue)."""
 
-from __future__ import annotations
-
 from collections import deque
 from random import Random
 

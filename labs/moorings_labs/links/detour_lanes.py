@@ -1,7 +1,5 @@
 """How the relay serves a detour."""
 
-from __future__ import annotations
-
 import socket
 import time
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Detours: queues that a fault's rules fill with chosen packets, and that the relay serves on any kernel. One file each."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import asdict, dataclass
 from pathlib import Path

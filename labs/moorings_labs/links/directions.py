@@ -1,7 +1,5 @@
 """The directions that have properties, one file each: what the relay serves, and what has to be undone."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import asdict, dataclass, field
 from pathlib import Path

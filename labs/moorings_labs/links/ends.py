@@ -1,7 +1,5 @@
 """The ends of links."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from moorings_core.kernel import namespaces, rtnetlink

@@ -4,8 +4,6 @@
 record again, and answers with the counters or an error. It ends when its socket is deleted.
 """
 
-from __future__ import annotations
-
 import gc
 import json
 import math

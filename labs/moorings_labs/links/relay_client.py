@@ -1,7 +1,5 @@
 """Starts, asks and stops the relay. It is known by its socket, so no stale process ID is ever signalled."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """Gives directions of links their properties, and notices when they have lost them."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 from dataclasses import replace
 from functools import reduce

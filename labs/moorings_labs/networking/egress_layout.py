@@ -1,7 +1,5 @@
 """The addresses, names and files of a lab's way out (see `egress`)."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from moorings_labs.layout import DAEMON, Layout

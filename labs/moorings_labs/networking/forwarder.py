@@ -4,8 +4,6 @@ Runs as `python3 -I -S forwarder.py FILE` with the standard library alone. FILE 
 connections go on. `FILE.done` repeats its text once that is applied, with the ports that could not be opened.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -3,8 +3,6 @@
 What was given is noted below /run, so that a repeated `up` touches only the links that change.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection
 

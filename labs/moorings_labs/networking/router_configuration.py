@@ -3,8 +3,6 @@
 Source: RFC 7938 (eBGP in a Clos network); BIRD 2 user guide (`merge paths`, `neighbor range`); nft(8).
 """
 
-from __future__ import annotations
-
 from ipaddress import ip_interface
 
 from moorings_core.network.bird.sessions import HOLD

@@ -1,7 +1,5 @@
 """The configuration of a bare machine's PID 1: a root without the lab's or the user's files, cgroups of its own, a service manager."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Mapping, Sequence

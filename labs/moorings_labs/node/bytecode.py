@@ -4,8 +4,6 @@ uv and editable installs come without bytecode, and a node's own ends with its l
 Only names are taken from the node, never content.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterable, Iterator

@@ -4,8 +4,6 @@ The command gets the user, environment and rights of the container's first proce
 Source: runc-exec(8); containerd, pkg/cri/server/container_execsync.go and pkg/process/init.go (RuncRoot).
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import tempfile

@@ -4,8 +4,6 @@ As in kubeadm's stacked topology, a server uses only its own member, over loopba
 authenticate each other, by a CA that signs nothing else. Source: `etcd --help` of 3.4.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 

@@ -4,8 +4,6 @@ A connection ends with the last descriptor of /dev/fuse. A child of ceph-fuse in
 signal ends it. Source: Documentation/filesystems/fuse.rst, "Aborting a filesystem connection".
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from contextlib import suppress

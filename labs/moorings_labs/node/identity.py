@@ -1,7 +1,5 @@
 """A node's machine ID and system UUID, which last as long as its disk, and the ID of its current boot. Source: machine-id(5), random(4)."""
 
-from __future__ import annotations
-
 import uuid
 from pathlib import Path
 

@@ -4,8 +4,6 @@ The node's PID 1 keeps the path of the Python that started the lab, and can't be
 virtual environment, a script that runs this Python is mounted on the path. Only the node sees it, and only until it is powered off.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

@@ -1,7 +1,5 @@
 """Mounts a directory or socket that the cluster file names from the machine. Runs in a node, for core's `config/named_paths`."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

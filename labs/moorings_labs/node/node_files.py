@@ -1,7 +1,5 @@
 """A lab node's files: what its PID 1, its containerd and its agent read, and their logs."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

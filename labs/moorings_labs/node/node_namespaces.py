@@ -1,7 +1,5 @@
 """A lab node's namespaces: made with the node's PID 1 (`node_init`) and entered by commands. The network's are made by `network`."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

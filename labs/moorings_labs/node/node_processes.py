@@ -1,7 +1,5 @@
 """A lab node's processes: PID 1 and its parent, the holder. Powering off kills PID 1, and all others of the node with it."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

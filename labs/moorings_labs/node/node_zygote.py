@@ -3,8 +3,6 @@
 A node gets the processes that `node_namespaces.start` gives it by nsenter and unshare. An agent that restarts is executed as usual.
 """
 
-from __future__ import annotations
-
 import fcntl
 import gc
 import json

@@ -3,8 +3,6 @@
 Source of the names: google-auth's environment_vars.py and _cloud_sdk.py; "AWS SDKs and Tools Reference Guide", settings reference.
 """
 
-from __future__ import annotations
-
 import os
 import pwd
 from collections.abc import Mapping

@@ -5,8 +5,6 @@ skeleton, and each of their entries is a layer. Files of the machine's root can'
 Source: fs/namespace.c, clone_private_mount; mount_namespaces(7), "Restrictions on mount namespaces"; overlayfs.rst, "Permission model".
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path

@@ -4,8 +4,6 @@ No process of the node is asked, so this works while the node is frozen or cut o
 Source: containerd, runtime/v2/README.md (bundles) and pkg/cri/annotations; OCI runtime-spec, config-linux.md.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from contextlib import suppress

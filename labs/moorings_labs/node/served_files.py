@@ -1,7 +1,5 @@
 """Ends the loop devices of files that a node's own processes serve by FUSE, as the backend `ceph` has them."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections.abc import AsyncIterator

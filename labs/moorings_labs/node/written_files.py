@@ -1,7 +1,5 @@
 """The files that a node has written to its overlays. While it runs they are read through its PID 1, which may alone have the layers."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import suppress

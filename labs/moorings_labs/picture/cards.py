@@ -1,7 +1,5 @@
 """What the box of each device says, and so how large it is. Pure."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field

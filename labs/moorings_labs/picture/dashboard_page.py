@@ -1,7 +1,5 @@
 """The content of the dashboard. Pure."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

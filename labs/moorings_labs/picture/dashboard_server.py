@@ -4,8 +4,6 @@ A lab is for root to read, and loopback is open to every local user, so the path
 rebinding looks like; Origin and Sec-Fetch-Site are what browsers send for other pages.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import json

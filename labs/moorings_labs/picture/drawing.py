@@ -1,7 +1,5 @@
 """A scene as SVG. Pure. All text is monospaced, so its width is known without a font."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from xml.etree.ElementTree import Element, indent, tostring
 

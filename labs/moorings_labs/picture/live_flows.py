@@ -1,7 +1,5 @@
 """The flows that the dashboard shows: those since it started, summed up by what they have in common."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import AsyncExitStack, aclosing
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The objects that the dashboard shows, kept current by watches, and whether they are stale."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """A load's requests and latency, as two bar charts on the timeline's axis. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from xml.etree.ElementTree import Element

@@ -1,7 +1,5 @@
 """HTML and SVG as element trees; the serializer escapes all text."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import re

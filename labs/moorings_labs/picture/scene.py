@@ -1,7 +1,5 @@
 """What a picture shows: a topology, its faults, and the objects of the API."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

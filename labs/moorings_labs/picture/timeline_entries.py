@@ -1,7 +1,5 @@
 """What happened in a lab, from its faults, journal, objects and logs."""
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """The timeline as one HTML file without scripts: lanes, plots of loads, the topology, and a table that the lanes link to. Pure."""
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence

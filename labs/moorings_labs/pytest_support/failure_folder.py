@@ -1,7 +1,5 @@
 """The folder that a failed test leaves: an export of each of its labs."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import os

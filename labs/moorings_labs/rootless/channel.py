@@ -1,7 +1,5 @@
 """Messages between the holder and its clients: one JSON object each, with file descriptors. Source: unix(7)."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

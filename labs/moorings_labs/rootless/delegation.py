@@ -3,8 +3,6 @@
 Source: cgroup-v2.rst, "Delegation"; org.freedesktop.systemd1(5), StartTransientUnit.
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from pathlib import Path

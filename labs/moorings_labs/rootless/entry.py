@@ -3,8 +3,6 @@
 `python -m moorings_labs.rootless.entry COMMAND...` runs a command in all of them but the network's.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 import subprocess

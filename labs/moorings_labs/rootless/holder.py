@@ -4,8 +4,6 @@ It stays outside of them, since no process can leave a user namespace, and opens
 Runs as `python -m moorings_labs.rootless.holder DIRECTORY`, with its listening socket as standard input.
 """
 
-from __future__ import annotations
-
 import os
 import select
 import socket

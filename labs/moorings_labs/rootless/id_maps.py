@@ -1,7 +1,5 @@
 """The IDs of the user namespace: the user is root, and the subordinate IDs follow from 1, as in Podman. Source: subuid(5), newuidmap(1)."""
 
-from __future__ import annotations
-
 import os
 import pwd
 import shutil

@@ -1,7 +1,5 @@
 """Creates the namespaces of a directory of labs, or finds them again. Source: user_namespaces(7); RootlessKit's copy-up of /run."""
 
-from __future__ import annotations
-
 import os
 import socket
 from contextlib import suppress

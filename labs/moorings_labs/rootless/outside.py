@@ -1,7 +1,5 @@
 """Sockets and programs on the real machine, for processes in the namespaces of rootless labs."""
 
-from __future__ import annotations
-
 import os
 import socket
 import sys

@@ -4,8 +4,6 @@ Switch N of the file has the lab's Nth /24, and links between routers have /31s 
 A node has the same last byte, and the same port name, on each of its switches.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace

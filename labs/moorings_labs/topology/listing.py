@@ -1,7 +1,5 @@
 """A topology as the rows of `moorings addresses`."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from .model import Topology

@@ -1,7 +1,5 @@
 """The devices of a lab and the links between them, as values."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Literal
 

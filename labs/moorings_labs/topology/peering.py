@@ -1,7 +1,5 @@
 """How nodes make load balancers and pod ranges known in a topology: by BGP to the routers of their switch, else on one switch."""
 
-from __future__ import annotations
-
 from moorings_core.ports.cluster import ClusterConfig, LabConfig, LabNode
 from moorings_core.ports.sites import SITE
 from moorings_core.ports.topology import MAIN_SWITCH, NODES_ASN, SWITCH_LABEL

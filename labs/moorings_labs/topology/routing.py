@@ -3,8 +3,6 @@
 Paths are found for IPv4. Each IPv6 route mirrors one of them.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass, replace

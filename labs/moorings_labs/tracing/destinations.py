@@ -1,7 +1,5 @@
 """Turns what users name as source, destination and port into probes."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Finds why a packet went no further than where it was last seen."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 from socket import IPPROTO_UDP

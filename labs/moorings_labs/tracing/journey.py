@@ -1,7 +1,5 @@
 """Picks one packet's way out of an observation, and describes it hop by hop."""
 
-from __future__ import annotations
-
 import socket
 from collections import defaultdict
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """The reachability matrix as a value: look-up, assertions, table."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import get_args

@@ -1,7 +1,5 @@
 """Asks the kernel about the interfaces, routes, neighbours, rules and sockets of a lab's places. Source: ip(8), bridge(8), ss(8)."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Records packets and the rules that they match in many namespaces at once."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Collection, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor

@@ -3,8 +3,6 @@
 Source: ip(7) and ipv6(7), IP_RECVERR and IP_PMTUDISC_PROBE; tcp(7); net/ipv4/tcp_ipv4.c (connect keeps a sequence set by TCP_REPAIR).
 """
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import secrets

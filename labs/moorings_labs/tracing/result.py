@@ -1,7 +1,5 @@
 """The result of a trace, and its text."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import groupby
 from typing import Literal

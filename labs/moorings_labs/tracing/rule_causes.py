@@ -1,7 +1,5 @@
 """Names what is behind a rule that a packet has matched: a NetworkPolicy, a Service, a fault, or a user's firewall."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from socket import IPPROTO_TCP, IPPROTO_UDP

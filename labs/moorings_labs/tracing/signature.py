@@ -1,7 +1,5 @@
 """Recognises a probe and its replies: roughly in the kernel, then exactly. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from socket import IPPROTO_TCP, IPPROTO_UDP
 

@@ -4,8 +4,6 @@ A socket keeps the cgroup of its creator, and the eBPF proxy translates only soc
 that cgroup and hands sockets back. Source: kernel/cgroup/cgroup.c, cgroup_sk_alloc; unix(7), SCM_RIGHTS.
 """
 
-from __future__ import annotations
-
 import json
 import socket
 import sys

@@ -1,7 +1,5 @@
 """Traces a URL in a lab: real packets to the gateway and from there to a backend, beside the computed route and paths."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import Any
 

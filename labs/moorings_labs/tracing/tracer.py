@@ -1,7 +1,5 @@
 """Sends a probe under observation, and puts its trace together."""
 
-from __future__ import annotations
-
 import errno
 import os
 from collections.abc import Collection, Mapping

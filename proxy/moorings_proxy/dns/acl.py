@@ -4,8 +4,6 @@ The sockets are at the node's address, as the EndpointSlice says, so everything 
 resolvers reflect attacks).
 """
 
-from __future__ import annotations
-
 import ipaddress
 import socket
 import time

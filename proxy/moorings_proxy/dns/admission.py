@@ -1,7 +1,5 @@
 """Shows an answer to the pod network before it is sent, so that policies by domain name admit its addresses in time."""
 
-from __future__ import annotations
-
 from ipaddress import ip_address
 
 from moorings_core.base import dns_answers

@@ -4,8 +4,6 @@ Pods ask the ClusterIP of kube-system/kube-dns. Its traffic policy is Local, so 
 their own node. No other node writes this node's slice, and it goes with the Node (ownerReference).
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import ipaddress

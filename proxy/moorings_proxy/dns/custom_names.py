@@ -4,8 +4,6 @@ A rewrite is answered as a CNAME followed by the target's records. Stub resolver
 nor reached by a CNAME. Source: RFC 1034, 3.6.2; glibc resolv/nss_dns/dns-host.c.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from ipaddress import ip_address

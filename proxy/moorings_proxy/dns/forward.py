@@ -3,8 +3,6 @@
 Source: RFC 6891, 6.1.1 and 7 (EDNS belongs to one hop), RFC 5452 (forged answers), RFC 7766, 5 (TCP after a truncated answer).
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import secrets

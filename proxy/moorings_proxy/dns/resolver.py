@@ -4,8 +4,6 @@ Source: RFC 1035, 4.1.1 (opcodes, codes), RFC 6891, 6.1.3 (versions), RFC 9619 (
 RFC 6604 (codes of aliases).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial

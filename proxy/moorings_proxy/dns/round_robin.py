@@ -4,8 +4,6 @@ Source: CoreDNS, plugin/loadbalance, which kubeadm's Corefile has; it leaves SRV
 changes: a matter of copying bytes, so that answers can be kept in wire format.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from random import random, randrange
 

@@ -1,7 +1,5 @@
 """DNS server sockets: UDP and TCP on the same addresses and port, for allowed clients."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import errno

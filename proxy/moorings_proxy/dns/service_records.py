@@ -4,8 +4,6 @@ Source: Kubernetes DNS-Based Service Discovery, schema 1.1.0; RFC 2308 (negative
 is below a name that does not exist).
 """
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field

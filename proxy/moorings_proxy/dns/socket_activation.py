@@ -3,8 +3,6 @@
 Source: sd_listen_fds(3), systemd.socket(5) with FileDescriptorName=dns.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 from collections.abc import Sequence

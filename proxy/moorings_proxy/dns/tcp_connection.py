@@ -1,7 +1,5 @@
 """One DNS connection over TCP. Source: RFC 7766, 6.2.1.1 (each is answered when its answer is there) and 6.2.3 (idle connections)."""
 
-from __future__ import annotations
-
 import asyncio
 import struct
 

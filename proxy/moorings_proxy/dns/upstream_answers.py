@@ -4,8 +4,6 @@ Source: RFC 6891, 6.1.1 (OPT is neither cached nor forwarded), RFC 2181, 5.2, 8 
 RFC 3597, 4 (which types may hold compressed names).
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

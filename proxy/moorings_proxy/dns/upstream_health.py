@@ -1,7 +1,5 @@
 """Which upstream DNS servers are down, and when to check them again. Pure; time is the caller's monotonic clock."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 

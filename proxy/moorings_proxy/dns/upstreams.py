@@ -1,7 +1,5 @@
 """Upstream DNS servers for names outside of the cluster: from resolv.conf or the cluster file."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from pathlib import Path
 

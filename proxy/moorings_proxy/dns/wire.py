@@ -4,8 +4,6 @@ By hand and not by dnspython: an answer costs 10 us instead of 200, and an agent
 Source: RFC 1035 (messages, names), RFC 2782 (SRV), RFC 3596 (AAAA), RFC 6891 (EDNS), RFC 2308 (negative answers), RFC 4343 (case).
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Sequence
 from dataclasses import dataclass

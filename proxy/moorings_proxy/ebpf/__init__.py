@@ -1,7 +1,5 @@
 """The eBPF proxy backend: the node's TCP sockets are connected to endpoints directly (socket load balancing), all else uses nftables."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 from typing import Any

@@ -1,7 +1,5 @@
 """Compiles the BPF programs with clang: at the first start on a node, or ahead of it with `make_object`."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import shutil

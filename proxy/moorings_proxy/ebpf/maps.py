@@ -5,8 +5,6 @@ are written before: so a program sees those before or those after, never a mixtu
 alone change, the slots that differ are written in place: a program reads one slot, and finds an endpoint of before or after.
 """
 
-from __future__ import annotations
-
 import errno
 import struct
 from collections.abc import Collection, Mapping, Sequence

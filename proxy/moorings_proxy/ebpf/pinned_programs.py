@@ -4,8 +4,6 @@
 machine. A complete version is reused; a new one is created alongside the old one, filled, and then the old one is removed.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The eBPF backend: nftables serves everything, and BPF programs translate connections of the node's own sockets before it."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """The IPVS proxy backend: the kernel's IP virtual servers choose the endpoints."""
 
-from __future__ import annotations
-
 from moorings_core.kernel import ipvs
 from moorings_core.ports.proxy import ProxyError
 from moorings_proxy.backend import Backend

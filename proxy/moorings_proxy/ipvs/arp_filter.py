@@ -5,8 +5,6 @@ kube-proxy has the sysctl arp_ignore for this (strictARP), which holds for all a
 Source: Linux net/ipv4/arp.c, arp_process.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from ipaddress import collapse_addresses, ip_network
 from socket import inet_aton

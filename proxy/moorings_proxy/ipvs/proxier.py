@@ -1,7 +1,5 @@
 """The IPVS backend: nftables marks packets, virtual servers choose endpoints, local routes bring the packets in."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence

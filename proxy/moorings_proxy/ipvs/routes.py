@@ -3,8 +3,6 @@
 They are of type local, but in the main table: so programs that list the node's own addresses don't see them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
 from socket import AF_INET, AF_INET6

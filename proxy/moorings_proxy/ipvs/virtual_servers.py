@@ -6,8 +6,6 @@ The kernel tells a real server's connections only in a dump of all of its virtua
 read: what would have to wait is drained, and deleted by the next comparison of everything. Source: linux/ip_vs.h, IPVS_CMD_GET_DEST.
 """
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Callable, Iterator, Mapping
 from collections.abc import Set as AbstractSet

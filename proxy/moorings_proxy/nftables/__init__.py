@@ -3,8 +3,6 @@
 `chains` and `ruleset` have the rules, `service_elements` the map elements of a Service; `family_table` writes both to the kernel.
 """
 
-from __future__ import annotations
-
 from contextlib import closing
 
 from moorings_core.kernel.nftables import connect

@@ -5,8 +5,6 @@ node has are NAT chains. Filter chains, which cost every packet, exist only whil
 Source: Linux net/netfilter/nf_nat_core.c, nf_nat_inet_fn.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from moorings_core.kernel.rtnetlink.monitor import IS_POD_LINK, POD_LINKS

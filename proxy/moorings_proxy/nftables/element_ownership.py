@@ -5,8 +5,6 @@ and when that one goes the other gets it. So the state depends on the services a
 Elements are not stored: there are many, and they can be rendered again from the Service.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable
 

@@ -1,7 +1,5 @@
 """The nftables table of one IP family: brings the kernel from its actual to the desired state in transactions. Blocking."""
 
-from __future__ import annotations
-
 import errno
 import gc
 from collections.abc import Collection, Iterable, Iterator, Mapping

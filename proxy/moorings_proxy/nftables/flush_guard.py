@@ -5,8 +5,6 @@ The proxy's table sets the priority of the first packets that it leaves alone, a
 A flush skips such a table, and it ends with its socket. Source: Linux 5.12, nf_tables_api.c, nft_flush and nft_rcv_nl_event.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.log import get_logger

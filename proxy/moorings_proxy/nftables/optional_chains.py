@@ -1,7 +1,5 @@
 """Keeps the base chains of `chains.OPTIONAL` in the kernel only while a Service needs them. Blocking."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection
 

@@ -1,7 +1,5 @@
 """The nftables proxier: serves Services by maps, and keeps them so."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Iterable, Sequence

@@ -6,8 +6,6 @@ its own elements. `np` and `np_ep` are the same without the address, for NodePor
 LOCAL_VIEW. Chains for a number of endpoints are made when first needed and never deleted.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass

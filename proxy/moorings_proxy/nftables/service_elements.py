@@ -1,7 +1,5 @@
 """Renders a Service as nftables set and map elements. Pure."""
 
-from __future__ import annotations
-
 import hashlib
 import struct
 from collections.abc import Collection

@@ -1,7 +1,5 @@
 """Renders a large Service without the slots that another version of it has, too: the difference of the two is all the same. Pure."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterator
 from dataclasses import dataclass, replace

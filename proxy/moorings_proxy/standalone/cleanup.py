@@ -1,7 +1,5 @@
 """`moorings proxy --cleanup`: removes a backend from the kernel and reads the result back."""
 
-from __future__ import annotations
-
 from moorings_core.base.polling import Attempts
 from moorings_core.ports.proxy import InspectableProxy, Proxy, ProxyError
 

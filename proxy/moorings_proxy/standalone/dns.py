@@ -1,7 +1,5 @@
 """Cluster DNS beside the standalone proxy, with the settings of a cluster file that is read again when it changes."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`moorings proxy --from-cluster`: the service proxy as the Helm chart runs it."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """How the contracts make a backend of each port, see moorings_core.ports.backend."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Mapping
 from importlib import import_module

@@ -1,7 +1,5 @@
 """The contract of DNS: moorings_core.ports.dns, with a real client in a pod's namespace."""
 
-from __future__ import annotations
-
 from .dns_records import Records
 from .dns_serving import Serving
 

@@ -1,7 +1,5 @@
 """The contract of DNS: which names there are. In brackets: sections of Kubernetes DNS-Based Service Discovery 1.1.0."""
 
-from __future__ import annotations
-
 import ipaddress
 from typing import Any
 

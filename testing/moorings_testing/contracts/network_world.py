@@ -1,7 +1,5 @@
 """Two dual-stack nodes that run a network backend against an API in memory, and a router with no way further out."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import socket

@@ -1,7 +1,5 @@
 """The API as a component on a node has it: with the rights of a node, and not always there."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Iterator
 from contextlib import aclosing, contextmanager

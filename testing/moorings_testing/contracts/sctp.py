@@ -1,7 +1,5 @@
 """SCTP packets of our own making: not every kernel has the protocol, but all track it. Source: RFC 9260, section 3."""
 
-from __future__ import annotations
-
 import struct
 
 PROTOCOL = 132

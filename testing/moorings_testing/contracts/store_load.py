@@ -1,7 +1,5 @@
 """Writers that a test kills: store_load.py BACKEND DIRECTORY PARAMETERS; prints the key and revision of each acknowledged write."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import json

@@ -5,8 +5,6 @@ Pure: `blueprint` (options from the cluster file), `ownership` (tags) and `stack
 the running cluster made, `account` and `account_limits` ask before anything is billed, and `provisioner` puts them together.
 """
 
-from __future__ import annotations
-
 from moorings_cloud.aws import require_boto3
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.provisioning import Provisioner, ProvisioningContext, TrialRules

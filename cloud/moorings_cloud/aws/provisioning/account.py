@@ -3,8 +3,6 @@
 Permissions are tried with DryRun, which needs no right of its own. Source: that parameter in botocore's model of EC2.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from moorings_cloud.allow_from import judge_allow_from

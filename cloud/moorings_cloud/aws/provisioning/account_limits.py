@@ -3,8 +3,6 @@
 Sources: GetServiceQuota, GetAccountPlanState and DescribeInstanceTypes in botocore's models.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

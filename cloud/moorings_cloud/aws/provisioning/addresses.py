@@ -1,7 +1,5 @@
 """The Elastic IP addresses of servers, which stay the same when a server is stopped. Each is tagged with its machine's name."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from moorings_cloud.aws.client import Api, Item

@@ -4,8 +4,6 @@ Debian 12 has no package of AWS' own command. That one also verifies a signature
 Source: eic_curl_authorized_keys and eic_parse_authorized_keys in aws/aws-ec2-instance-connect-config.
 """
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Iterator

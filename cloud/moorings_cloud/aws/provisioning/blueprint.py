@@ -1,7 +1,5 @@
 """What the cluster file says about the infrastructure on AWS. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Network, ip_network

@@ -4,8 +4,6 @@ Source: botocore's model of S3. A new bucket blocks public access and has no ACL
 LocationConstraint. The bucket's policy admits the servers, so their role needs no rights that would reach other clusters' backups.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """What the provisioner's calls have in common. Source: the EC2 Developer Guide, "Eventual consistency in the Amazon EC2 API"."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import TypeVar

@@ -1,7 +1,5 @@
 """Finds a cluster by its name alone."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorings_cloud.aws.client import Api, Item, matching

@@ -1,7 +1,5 @@
 """The servers' role and instance profile as types of the engine. Their name follows from the cluster file, so nothing is listed."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from contextlib import suppress

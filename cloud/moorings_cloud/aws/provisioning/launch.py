@@ -1,7 +1,5 @@
 """What an instance is launched with. Sources: RunInstances in botocore's model of EC2; wiki.debian.org/Cloud/AmazonEC2Image."""
 
-from __future__ import annotations
-
 import inspect
 import threading
 from collections.abc import Iterator, Sequence

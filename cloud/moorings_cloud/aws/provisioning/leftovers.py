@@ -1,7 +1,5 @@
 """What the running cluster has made: load balancers with their groups, routes, volumes and snapshots."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress

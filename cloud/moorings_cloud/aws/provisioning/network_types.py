@@ -1,7 +1,5 @@
 """The parts of a new VPC as types of the engine."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 

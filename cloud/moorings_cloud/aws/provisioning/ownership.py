@@ -1,7 +1,5 @@
 """The tags of a cluster's infrastructure. They are not the controllers' owner tag, so no sweep and no swap of the cloud sees them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """The network and the identity of a cluster: what exists of them, what should, and where a machine goes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 

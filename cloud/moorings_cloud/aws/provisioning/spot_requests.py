@@ -3,8 +3,6 @@
 Source: the EC2 User Guide, "Manage your Spot Instances".
 """
 
-from __future__ import annotations
-
 from moorings_cloud.aws.client import Api, Item, matching
 from moorings_cloud.aws.network import ALIVE
 

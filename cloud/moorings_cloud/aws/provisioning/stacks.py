@@ -1,7 +1,5 @@
 """The resources that a cluster's machines need. Pure."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from ipaddress import ip_network

@@ -4,8 +4,6 @@ EC2 has neither unique names nor client tokens for VPCs and gateways, so a lost 
 another name than the one in use, and the next plan deletes it.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from dataclasses import replace

@@ -5,8 +5,6 @@ Every resource has "NAME/UID" of the cluster as its owner, in its description. T
 `moorings cloud sweep` nor `moorings swap cloud` touches these resources.
 """
 
-from __future__ import annotations
-
 from moorings_cloud.gce import require_client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.provisioning import Provisioner, ProvisioningContext, TrialRules

@@ -3,8 +3,6 @@
 Source: projects.testIamPermissions in the discovery document cloudresourcemanager.v1. It needs no permission of its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial
 

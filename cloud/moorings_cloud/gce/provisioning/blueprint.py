@@ -1,7 +1,5 @@
 """What the cluster file asks of Compute Engine, and the names that follow from it. Pure."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from ipaddress import ip_network

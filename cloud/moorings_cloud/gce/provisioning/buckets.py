@@ -4,8 +4,6 @@ Sources: the discovery document storage.v1; "IAM roles for Cloud Storage". A new
 project read its objects. Owners, too, have their access from that policy alone, so their bindings stay.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 
 from moorings_cloud.bucket_names import BucketNames, refusals

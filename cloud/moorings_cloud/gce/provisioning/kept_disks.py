@@ -1,7 +1,5 @@
 """Data disks that outlive their cluster. They carry only its UID, so a deletion labels them with its name."""
 
-from __future__ import annotations
-
 import uuid
 
 from moorings_cloud.engine.names import name_of

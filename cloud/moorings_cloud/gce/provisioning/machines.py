@@ -3,8 +3,6 @@
 Each step reads the instance first, so an operation that a killed process has begun is simply waited for.
 """
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Callable, Sequence
 from contextlib import suppress

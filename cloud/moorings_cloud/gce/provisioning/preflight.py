@@ -1,7 +1,5 @@
 """Checks of the cluster file against the project, before anything is created. They only read."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from ipaddress import IPv4Network
 

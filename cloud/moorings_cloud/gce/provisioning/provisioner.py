@@ -1,7 +1,5 @@
 """The provisioning port on Compute Engine."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Iterator, Mapping, Sequence

@@ -4,8 +4,6 @@ Only what certainly counts is added up, so that no file is refused that Google w
 their own. Source: "Allocation quotas" in Compute Engine's docs.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 

@@ -4,8 +4,6 @@
 `provisioner` makes machines with `libvirt.machines`. libvirt has unique names and consistent reads, so the engine's plans are not needed.
 """
 
-from __future__ import annotations
-
 from contextlib import closing
 
 from moorings_core.ports.cluster import ClusterConfig

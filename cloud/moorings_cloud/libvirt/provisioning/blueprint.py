@@ -1,7 +1,5 @@
 """What the cluster file says about a cluster on libvirt. Pure."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass

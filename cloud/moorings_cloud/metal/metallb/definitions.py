@@ -1,7 +1,5 @@
 """CustomResourceDefinitions for MetalLB's kinds. Those that a real MetalLB has installed are used as they are."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 

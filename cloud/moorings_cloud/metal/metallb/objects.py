@@ -1,7 +1,5 @@
 """Watches MetalLB's objects, for the controller and for speakers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from moorings_cloud.metal import pool_definition

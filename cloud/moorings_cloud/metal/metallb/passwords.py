@@ -4,8 +4,6 @@ As in MetalLB (internal/config, passwordFromSecretForPeer), the source is a basi
 namespace the reference names.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """The controller's part for MetalLB's objects: installs their kinds, and writes their statuses, Events and passwords."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 

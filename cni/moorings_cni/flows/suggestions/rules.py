@@ -1,7 +1,5 @@
 """Decides which rules admit a namespace's traffic, and says where they are not exact. Pure."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, field, replace
 from ipaddress import ip_network

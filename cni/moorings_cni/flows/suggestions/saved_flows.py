@@ -1,7 +1,5 @@
 """Reads the output of `moorings flows -o json`, also after jq has indented it or made an array of it."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import IO

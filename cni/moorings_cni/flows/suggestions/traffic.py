@@ -1,7 +1,5 @@
 """The distinct conversations in a stream of flows. Pure."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Finds the labels that select a pod and its successors."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Keeps the key, port and peers of the node's WireGuard link."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 

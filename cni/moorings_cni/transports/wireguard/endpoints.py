@@ -1,7 +1,5 @@
 """Where a node sends the packets for a peer: to its InternalIP within a site, else to a public address if it has one. Pure."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from ipaddress import ip_address
 

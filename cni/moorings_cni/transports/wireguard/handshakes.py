@@ -7,8 +7,6 @@ can cross as well. A peer that is removed and added again has no such delay.
 Source: the WireGuard paper, sections 5.4.5 and 6.4; wireguard-go, `ConsumeMessageInitiation` and `SendHandshakeInitiation`.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection
 

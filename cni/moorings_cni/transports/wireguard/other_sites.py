@@ -1,7 +1,5 @@
 """What peers in other sites need beyond an endpoint: routes to their own addresses, a quick recovery, and a report when they are silent."""
 
-from __future__ import annotations
-
 import socket
 import time
 from collections.abc import Iterator, Mapping, Sequence

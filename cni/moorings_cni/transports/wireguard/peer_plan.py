@@ -1,7 +1,5 @@
 """The changes that lead a device's peers to those that are wanted. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from moorings_core.kernel.wireguard.settings import PeerSettings

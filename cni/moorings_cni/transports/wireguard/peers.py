@@ -1,7 +1,5 @@
 """Nodes as WireGuard peers: their keys, what may come from them, and where they are. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from ipaddress import ip_network

@@ -1,7 +1,5 @@
 """`moorings wireguard rotate-key`: asks nodes for new keys, one at a time, through an annotation of their Nodes."""
 
-from __future__ import annotations
-
 import asyncio
 import uuid
 from collections.abc import AsyncIterator, Sequence

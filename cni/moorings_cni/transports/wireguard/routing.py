@@ -4,8 +4,6 @@ A route goes with its link, and the default route would then carry its packets i
 which belongs to no link. The next transport's `carry` removes both, like any other route of ours.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from ipaddress import ip_address, ip_network

@@ -1,7 +1,5 @@
 """The transport `wireguard` on one node. Parameters: listenPort (default 51820), implementation (auto, kernel or userspace)."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence

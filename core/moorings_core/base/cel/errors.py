@@ -1,7 +1,5 @@
 """CEL errors: compilation, evaluation and cost limits, with upstream's messages where clients know them."""
 
-from __future__ import annotations
-
 import re
 
 from moorings_core.base.limits import MAX_EXPRESSION_ERROR_LENGTH

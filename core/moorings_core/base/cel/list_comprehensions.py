@@ -4,8 +4,6 @@ The evaluator copies in each round what `map`, `filter` and `transformList` have
 tenth of one. So such a loop is put into a form that gathers a long list slice by slice.
 """
 
-from __future__ import annotations
-
 import functools
 from typing import Any
 

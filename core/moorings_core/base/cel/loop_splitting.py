@@ -4,8 +4,6 @@ The evaluator ends after 10,000 iterations, which a list of 101 items compared w
 an expression is split: a loop runs slice by slice of what it iterates over, and the expression around it is evaluated with its value.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

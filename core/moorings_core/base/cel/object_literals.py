@@ -3,8 +3,6 @@
 Upstream makes types of their own for them, whose fields are named by identifiers; a map whose keys are texts is the same value.
 """
 
-from __future__ import annotations
-
 import json
 import re
 

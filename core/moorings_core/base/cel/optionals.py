@@ -5,8 +5,6 @@ and calls are rewritten in the compiled tree: f(x) becomes optional.ofNonZeroVal
 its type: an empty list, a value without a text.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -6,8 +6,6 @@ cloud    an object with node_component(context) and controller(client, config)
 others   (context, parameters); a network with an attribute `transport`, a proxy with one `make`
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Types that only backends written for release 94d2a0b use. `port_shims` adds them to `ports.cloud` and `ports.node`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Protocol

@@ -1,7 +1,5 @@
 """Secrets that entries of `storage` name as NAMESPACE/NAME, translated into a StorageClass' CSI secret references. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from moorings_core.ports.objects import Key, Object

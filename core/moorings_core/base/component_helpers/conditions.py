@@ -1,7 +1,5 @@
 """Reads the conditions in the status of any object."""
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Object, condition_of
 
 

@@ -3,8 +3,6 @@
 Source: upstream's attach/detach controller and external-provisioner.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 

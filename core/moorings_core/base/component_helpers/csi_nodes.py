@@ -1,7 +1,5 @@
 """Which nodes can provision volumes, by their CSINodes and CSIStorageCapacities."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 
 from moorings_core.base.scheme.selectors import from_label_selector

@@ -1,7 +1,5 @@
 """The files through which an agent finds and stops the processes that answer DNS while it is away. See `ports.dns.StandbyDns`."""
 
-from __future__ import annotations
-
 import os
 import socket
 from collections.abc import Iterator

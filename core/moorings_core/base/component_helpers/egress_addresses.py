@@ -1,7 +1,5 @@
 """Egress addresses in the API: what a Namespace asks for, and the Lease by which a cloud backend tells the pod network who holds one."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from ipaddress import ip_address
 

@@ -1,7 +1,5 @@
 """Fencing: CSI drivers that can take a volume from a node that does not answer, and the nodes that count as lost. Pure."""
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Object, annotations_of
 
 from .conditions import is_ready

@@ -3,8 +3,6 @@
 Source: kube-scheduler's NodePorts plugin; the API has given each port of a pod in the host's network its host port.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from moorings_core.ports.objects import Object

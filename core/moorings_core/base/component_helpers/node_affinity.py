@@ -3,8 +3,6 @@
 Source: core/v1 NodeSelector; upstream's component-helpers/scheduling.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.ports.objects import Object, labels_of, name_of

@@ -1,7 +1,5 @@
 """Conditions of a Node."""
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Object
 
 from .conditions import is_ready as is_ready

@@ -3,8 +3,6 @@
 Source: KEP-5328, upstream's component-helpers/nodedeclaredfeatures; those that 1.37 has on by default.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from fractions import Fraction
 

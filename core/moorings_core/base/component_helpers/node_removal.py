@@ -3,8 +3,6 @@
 Room and affinity between pods are not predicted. The health check after the drain finds those, while the node can still be kept.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence

@@ -3,8 +3,6 @@
 Source: k8s.io/dynamic-resource-allocation, resourceclaim (Name, PodClaims, IsReservedForPod).
 """
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Object, owner_references_of, status_of, uid_of
 
 

@@ -1,7 +1,5 @@
 """What API, controllers and scheduler know of PodGroups. Source: k8s.io/api/scheduling/v1beta1."""
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Object
 
 PROTECTION = "scheduling.k8s.io/podgroup-protection"

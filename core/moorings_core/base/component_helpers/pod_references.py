@@ -1,7 +1,5 @@
 """Secrets, ConfigMaps and volume claims that a pod refers to. Source: upstream's pkg/api/v1/pod VisitPodSecretNames and its like."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

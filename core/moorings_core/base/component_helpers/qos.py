@@ -1,7 +1,5 @@
 """QoS class of a pod, from its requests and limits of cpu and memory. Pure. Source: upstream's qos.ComputePodQOS."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.base.values.quantity import parse

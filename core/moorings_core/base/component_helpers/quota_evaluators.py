@@ -3,8 +3,6 @@
 Source: upstream's quota evaluators (pods, services, persistentvolumeclaims, resourceclaims, plain counts).
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass

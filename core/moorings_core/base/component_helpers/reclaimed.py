@@ -1,7 +1,5 @@
 """Reclaimed pods: those that run on what a node's other pods request and don't use. They ask for it as extended resources. Pure."""
 
-from __future__ import annotations
-
 from moorings_core.ports.node import RECLAIMED
 from moorings_core.ports.objects import Object
 

@@ -1,7 +1,5 @@
 """Whether a namespace has consented to a reference from another one. Pure. Source: the Gateway API's ReferenceGrant, GEP-709"""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from moorings_core.ports.objects import Key, Object

@@ -1,7 +1,5 @@
 """Restart policy: which containers run again after they exit. Source: upstream's pkg/api/v1/pod ContainerShouldRestart."""
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Object
 
 ALL = "RestartAllContainers"

@@ -3,8 +3,6 @@
 Source: upstream's applyAppArmorVersionSkew (KEP-24) and validateSeccompAnnotationsAndFields.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorings_core.ports.objects import Object

@@ -1,7 +1,5 @@
 """Sidecar containers: init containers that keep running alongside the others. Pure. Source: KEP-753."""
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Object
 
 

@@ -1,7 +1,5 @@
 """The snapshot classes that the server generates, and how nodes tell it which snapshots their drivers can take."""
 
-from __future__ import annotations
-
 import hashlib
 from enum import StrEnum
 

@@ -1,7 +1,5 @@
 """Which clients a Service admits to its load balancer. Pure. Source: Kubernetes, pkg/api/v1/service, GetLoadBalancerSourceRanges."""
 
-from __future__ import annotations
-
 from moorings_core.base.addresses import Network, parse_network
 from moorings_core.ports.objects import Object
 

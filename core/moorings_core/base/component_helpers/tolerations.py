@@ -3,8 +3,6 @@
 Source: core/v1 Toleration: an absent effect covers all effects, an absent key with Exists all taints.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from moorings_core.ports.objects import Object

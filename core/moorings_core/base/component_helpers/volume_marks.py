@@ -1,7 +1,5 @@
 """The labels and annotations of volume moves and backups that the kubelet, the scheduler, the binder and the provisioner obey."""
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Object, annotation_of, annotations_of, labels_of, owner_references_of
 
 GROUP = "storage.moorings.dev"

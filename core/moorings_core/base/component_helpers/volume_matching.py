@@ -4,8 +4,6 @@ The binder and the scheduler share it. Source: k8s.io/component-helpers/storage/
 pkg/controller/volume/persistentvolume, checkVolumeSatisfyClaim.
 """
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Iterable, Iterator
 

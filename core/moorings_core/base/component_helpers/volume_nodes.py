@@ -1,7 +1,5 @@
 """Which nodes reach a PersistentVolume."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from moorings_core.ports.objects import Object, status_of

@@ -3,8 +3,6 @@
 Connections without credentials are closed first, the oldest before the others; authenticated ones are limited per user.
 """
 
-from __future__ import annotations
-
 import resource
 import time
 from collections import Counter

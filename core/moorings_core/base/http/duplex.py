@@ -1,7 +1,5 @@
 """Bidirectional streams: both directions run until one ends; messages of a client's WebSocket."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncGenerator, Coroutine
 from typing import Any

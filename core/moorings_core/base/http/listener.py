@@ -4,8 +4,6 @@ The event loops' own servers close connections silently once file descriptors ru
 connections whose TLS handshake never ends. Here the first is logged and closes idle connections, the second are counted.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import socket

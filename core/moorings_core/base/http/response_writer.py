@@ -1,7 +1,5 @@
 """Writes responses as fast as the client reads them: bodies in pieces, streams in chunks (RFC 9112 section 7.1)."""
 
-from __future__ import annotations
-
 import asyncio
 
 from .message import Response, head

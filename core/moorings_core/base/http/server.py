@@ -1,7 +1,5 @@
 """HTTP server: listens on one port and serves its connections, within common limits."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import ssl

@@ -1,7 +1,5 @@
 """The TLS settings that API server and agents share."""
 
-from __future__ import annotations
-
 import ssl
 from pathlib import Path
 

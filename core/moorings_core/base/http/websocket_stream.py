@@ -1,7 +1,5 @@
 """A byte stream over a WebSocket, for tunnels. Unlike in `duplex`, the connection's reader may change between messages."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import os

@@ -3,8 +3,6 @@
 The CEL compiler and evaluator record their durations here, wherever in the process they run.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Polls something outside this process, and reports to `problems` while it fails."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable

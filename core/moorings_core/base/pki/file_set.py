@@ -1,7 +1,5 @@
 """Replacement of files that belong together, as a certificate and its key: a crash between them is made good at the next start."""
 
-from __future__ import annotations
-
 import json
 import ssl
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ It is read from the DER directly: agents look at theirs every hour, and the pack
 Source: RFC 5280 sections 4.1 and 4.1.2.5; client-go's util/certificate/certificate_manager.go for the rotation deadline.
 """
 
-from __future__ import annotations
-
 import base64
 import re
 import zlib

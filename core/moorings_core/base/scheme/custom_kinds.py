@@ -1,7 +1,5 @@
 """Kinds of a CustomResourceDefinition: one for each version that it serves."""
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.kinds import Kind, Subresource
 from moorings_core.ports.objects import Object, Resource
 

@@ -3,8 +3,6 @@
 Source: the dropDisabledFields of upstream's registry strategies, and pkg/features of 1.37.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 

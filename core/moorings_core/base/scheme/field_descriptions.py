@@ -3,8 +3,6 @@
 Their first words are the field's as in upstream's documents, which is where clients and upstream's own suite look for them.
 """
 
-from __future__ import annotations
-
 METADATA = "Standard object's metadata, which the API maintains for every object."
 OBJECT_META = {
     "annotations": "Annotations are key-value strings for tools; selectors can't use them.",

@@ -1,7 +1,5 @@
 """Summaries that match labels and selectors without a walk over a namespace: objects by label, and owners by selector."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 
 from moorings_core.base.scheme.selectors import LabelSelector

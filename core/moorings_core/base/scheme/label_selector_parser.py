@@ -1,7 +1,5 @@
 """Parser of label selectors ("a=b,c!=d,e in (f,g),!k,n>1"), with upstream's error texts. Source: apimachinery labels.Parse."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple

@@ -4,8 +4,6 @@ Of its document only what belongs to one group version counts. A definition that
 another server has taken for something else gets a name of its own. Source: kube-openapi pkg/aggregator.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """RFC 3339 timestamps, with the errors of Go's parser. Source: Go's time package, Parse and ParseError."""
 
-from __future__ import annotations
-
 import re
 
 # Layouts of Time and of MicroTime: Go names the parts of a layout by the numbers of one certain moment

@@ -1,7 +1,5 @@
 """Validation of a webhook's clientConfig, which admission and conversion have. Source: apiserver pkg/util/webhook/validation.go."""
 
-from __future__ import annotations
-
 from urllib.parse import urlsplit
 
 from moorings_core.base.values import names

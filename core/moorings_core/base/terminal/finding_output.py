@@ -1,7 +1,5 @@
 """Prints findings. Scripts depend on each command's columns, JSON keys and words for verdicts, so a `Layout` names those."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field

@@ -1,7 +1,5 @@
 """A plan as text and as JSON. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from moorings_core.ports.objects import Object

@@ -1,7 +1,5 @@
 """Shows a plan to the user, and decides whether the command carries it out."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

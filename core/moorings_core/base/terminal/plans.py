@@ -1,7 +1,5 @@
 """The plan of a command that changes something: what changes, how, and which objects lose something. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from enum import StrEnum

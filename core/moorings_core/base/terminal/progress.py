@@ -1,7 +1,5 @@
 """Progress output: a spinner while a step runs on a terminal, one plain line with its duration at the end, always on stderr."""
 
-from __future__ import annotations
-
 import itertools
 import os
 import sys

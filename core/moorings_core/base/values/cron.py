@@ -1,7 +1,5 @@
 """Cron expressions: five fields, or @hourly and its like. Source: robfig/cron's standard parser, whose messages these are."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """DNS names that may begin with `*.`, which stands for one or more labels. All are in lower case and without the last dot."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator
 
 WILDCARD = "*."

@@ -1,7 +1,5 @@
 """The one parser of durations, such as "1h30m". Source: Go's time.ParseDuration."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

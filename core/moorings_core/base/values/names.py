@@ -1,7 +1,5 @@
 """Validation of names: DNS labels and subdomains, label keys and values. Each function returns "" or upstream's error message."""
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections.abc import Callable, Iterator, Mapping

@@ -3,8 +3,6 @@
 Source: apimachinery's resource.Quantity: decimal suffixes n u m k M G T P E, binary Ki Mi Gi Ti Pi Ei, or a decimal exponent.
 """
 
-from __future__ import annotations
-
 import re
 from fractions import Fraction
 

@@ -1,7 +1,5 @@
 """Sizes in bytes, as users write them in files and flags: "512Mi", "2G", "1048576"."""
 
-from __future__ import annotations
-
 from .quantity import to_int
 
 MAX_BYTES = (1 << 63) - 1

@@ -1,7 +1,5 @@
 """Taints as `kubectl taint` and the kubelet's --register-with-taints spell them. Source: upstream's pkg/util/taints, parseTaint."""
 
-from __future__ import annotations
-
 import re
 
 from . import names

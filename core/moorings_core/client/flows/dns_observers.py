@@ -1,7 +1,5 @@
 """Lets the flow log see the answers of a DNS server in the same process. Unlike a listener of `dns_answers`, it delays none."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from moorings_core.base.dns_answers import DnsAnswer

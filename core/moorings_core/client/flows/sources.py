@@ -1,7 +1,5 @@
 """The pod network registers a node's flows here, and the node's HTTPS server serves them to the API."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import contextmanager
 

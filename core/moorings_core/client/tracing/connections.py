@@ -1,7 +1,5 @@
 """Follows a connection through Services, host ports and policies, to every endpoint that it may reach. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from ipaddress import ip_address, ip_network

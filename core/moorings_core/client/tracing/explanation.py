@@ -1,7 +1,5 @@
 """Computed traces as lines of text. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from .connections import Connection, DeadEnd, Delivery

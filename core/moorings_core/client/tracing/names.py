@@ -1,7 +1,5 @@
 """Turns what users name as source and destination into parties and addresses. Pure."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Follows a request to the gateway, through its route, and on to the backends. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from urllib.parse import urlsplit

@@ -3,8 +3,6 @@
 The entry points `services`, `policies` and `routes` of the group moorings.tracer are `async read(client, inventory)`, and return these.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import Any, Literal, NamedTuple, Protocol

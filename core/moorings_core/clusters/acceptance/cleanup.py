@@ -1,7 +1,5 @@
 """Finds a trial cluster, and deletes it with all its data."""
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 

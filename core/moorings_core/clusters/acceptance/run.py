@@ -1,7 +1,5 @@
 """One run of `moorings cloud acceptance`, from an earlier run's leftovers to the transcript."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The steps of a trial. Each returns what it has seen to work, or raises MooringsError."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager

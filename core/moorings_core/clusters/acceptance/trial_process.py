@@ -3,8 +3,6 @@
 A cancelled task leaves its threads running, which would create resources behind the cleanup. A killed process leaves none.
 """
 
-from __future__ import annotations
-
 import asyncio
 import multiprocessing
 import os

@@ -1,7 +1,5 @@
 """Refuses rights with which a holder could get another token for their own account, and so outlast the expiry."""
 
-from __future__ import annotations
-
 from moorings_core.base.command_errors import BadArgument
 from moorings_core.base.terminal.progress import say
 from moorings_core.client.paging import all_of

@@ -1,7 +1,5 @@
 """The fields in which two cluster files differ, and how a running cluster follows each. Pure."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping, Sequence
 from enum import IntEnum

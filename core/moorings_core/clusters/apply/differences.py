@@ -1,7 +1,5 @@
 """What has to happen for a running cluster to match a cluster file. Only reads."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

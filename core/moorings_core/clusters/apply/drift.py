@@ -1,7 +1,5 @@
 """How a running cluster differs from its own stored file: after an interrupted command, a failed swap or an edit by hand."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The options of an apply, and the BackendSwaps that follow from them. Pure."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from moorings_core.ports.losses import Waiver

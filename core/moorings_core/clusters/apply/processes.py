@@ -1,7 +1,5 @@
 """The servers and agents of a cluster, and what each reports of its settings."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from datetime import datetime
 

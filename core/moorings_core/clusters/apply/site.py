@@ -1,7 +1,5 @@
 """Where a cluster runs. On hosts the API is all there is; a lab adds the machines that it has made."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Sequence
 from pathlib import Path
 from typing import NamedTuple

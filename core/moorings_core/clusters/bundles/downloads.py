@@ -1,7 +1,5 @@
 """Downloads a dependency's wheel for another platform with pip, which follows the user's index, proxy and certificate settings."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 import sys

@@ -1,7 +1,5 @@
 """Installs an agent: `plan` works out its flags and changes nothing, `install` joins the cluster and starts it."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

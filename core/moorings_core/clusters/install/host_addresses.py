@@ -1,7 +1,5 @@
 """This host's addresses and the server's URL, from arguments or from the routing table."""
 
-from __future__ import annotations
-
 import ipaddress
 import socket
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """What `moorings install` checks before it changes a host."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

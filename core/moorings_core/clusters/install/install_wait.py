@@ -3,8 +3,6 @@
 The API still shows what the previous process wrote, so only newer timestamps count. They come from this host's own clock.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from datetime import datetime

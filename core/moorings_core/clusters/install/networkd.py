@@ -3,8 +3,6 @@
 Source: networkd.conf(5).
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from moorings_core.base import atomic_files

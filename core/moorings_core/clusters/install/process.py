@@ -1,7 +1,5 @@
 """What the installation of a server and of an agent share: the flags that are kept, the start, and the wait."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import shlex

@@ -1,7 +1,5 @@
 """Installs a server: `plan` works out its flags and changes nothing, `install` starts it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path

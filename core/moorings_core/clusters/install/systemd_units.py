@@ -1,7 +1,5 @@
 """The units of server and agent for systemd. Source: systemd.service(5) ("Command lines"), systemd.syntax(7), systemctl(1)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from datetime import UTC, datetime

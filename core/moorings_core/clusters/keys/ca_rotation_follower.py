@@ -1,7 +1,5 @@
 """A server's part in a CA rotation: it follows the record in the Secret, and reports the phase that it has reached on its Lease."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """The two halves of a CA rotation, each of which can be repeated after an interruption."""
 
-from __future__ import annotations
-
 from moorings_core.base.pki.trust_bundle import RETIRE, SERVE, SIGN, TRUST
 from moorings_core.base.terminal.progress import say
 from moorings_core.health.cluster_findings import some

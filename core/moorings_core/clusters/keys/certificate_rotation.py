@@ -1,7 +1,5 @@
 """Certificate rotation of a node: a new certificate and key by CertificateSigningRequest, used for new connections at once."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """A node's part in a CA rotation: it trusts the bundle of the cluster's ConfigMap, gets a certificate of the new CA, and reports that."""
 
-from __future__ import annotations
-
 import asyncio
 
 from moorings_core.base.log import get_logger

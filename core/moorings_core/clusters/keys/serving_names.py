@@ -4,8 +4,6 @@ The first address of its family is the advertised one, in the certificates of ev
 before. An address of the other family may precede it, as in a lab.
 """
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Sequence
 from contextlib import suppress

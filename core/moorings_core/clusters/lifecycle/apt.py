@@ -1,7 +1,5 @@
 """The script that installs packages on a host whose apt may be busy, or may have been interrupted. Source: apt-get(8), dpkg(1)."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Collection
 

@@ -1,7 +1,5 @@
 """Decides whether a cluster's store is backed up to a bucket of its provisioner, and has that bucket created."""
 
-from __future__ import annotations
-
 from moorings_core.base.terminal.plans import Method, PlanStep
 from moorings_core.base.terminal.progress import say
 from moorings_core.base.threads import in_thread

@@ -1,7 +1,5 @@
 """Reads the cloud, the hosts and the cluster for a command, and judges them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.threads import in_thread

@@ -1,7 +1,5 @@
 """What has to happen through a cloud's API before SSH can tell anything: a firewall that admits the user, and servers that run."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.terminal.plans import Method, PlanStep

@@ -1,7 +1,5 @@
 """`moorings cluster delete` in a cloud. Servers go first, because they would create load balancers and disks again."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 

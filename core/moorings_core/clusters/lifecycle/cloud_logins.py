@@ -1,7 +1,5 @@
 """Logs in to a cloud's machines. Their host keys come from the cloud's API, which also gives them the user's key if they lack it."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Iterable, Sequence

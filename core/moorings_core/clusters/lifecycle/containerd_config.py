@@ -3,8 +3,6 @@
 The packages of Debian and Ubuntu set no config_path, without which `registryMirrors` has no effect. Source: containerd's docs/hosts.md.
 """
 
-from __future__ import annotations
-
 from moorings_core.kubernetes.cri.containerd_settings import DEFAULT_FILE
 
 from . import scripts

@@ -1,7 +1,5 @@
 """`moorings cluster delete`. It needs only the file."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace

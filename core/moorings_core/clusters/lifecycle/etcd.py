@@ -3,8 +3,6 @@
 Source: etcd's "Clustering Guide" (static bootstrap) and "Transport security model"; `etcd --help` of 3.4.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from moorings_core.base.addresses import url_host

@@ -3,8 +3,6 @@
 Source: etcd's "Runtime reconfiguration", and "Why gRPC gateway" for the JSON form of the calls.
 """
 
-from __future__ import annotations
-
 import itertools
 import json
 import ssl

@@ -4,8 +4,6 @@ A new member is a learner until it has caught up, so an interruption never costs
 Source: etcd's "Runtime reconfiguration" and "Learner".
 """
 
-from __future__ import annotations
-
 import inspect
 import json
 import shlex

@@ -1,7 +1,5 @@
 """Brings a cluster to at least what its file says: machines, servers, nodes. It removes no node and no machine."""
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Sequence
 from dataclasses import replace

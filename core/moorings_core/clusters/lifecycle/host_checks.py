@@ -1,7 +1,5 @@
 """The preflight checks that concern one host. Each message says what to do. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from ipaddress import ip_network
 

@@ -1,7 +1,5 @@
 """`moorings cluster delete` on listed hosts."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

@@ -1,7 +1,5 @@
 """What preflight needs to know of a host, read by one shell script that needs neither moorings nor Python there."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

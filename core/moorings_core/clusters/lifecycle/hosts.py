@@ -1,7 +1,5 @@
 """A host that is to be part of the cluster, before and after it has been reached."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

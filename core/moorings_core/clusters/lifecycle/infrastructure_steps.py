@@ -1,7 +1,5 @@
 """The steps of a plan for a cloud's network, firewall, identity and machines. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from ipaddress import ip_network
 

@@ -3,8 +3,6 @@
 It tells a host that has left the file from one that was joined by hand, and which labels and taints came from the file.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from contextlib import suppress

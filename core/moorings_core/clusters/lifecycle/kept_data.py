@@ -1,7 +1,5 @@
 """What an uninstalled host still has of a cluster: its data, and the list of hosts that only its deleted servers knew."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Sequence
 from dataclasses import dataclass

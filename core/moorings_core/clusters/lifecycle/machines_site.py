@@ -1,7 +1,5 @@
 """What a file with `machines` adds to `apply` and `diff`: hosts and pool machines come first, and go before any swap."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Collection, Sequence
 from contextlib import asynccontextmanager
 

@@ -1,7 +1,5 @@
 """The distribution's packages that a host needs for its roles and the cluster's backends."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Collection
 

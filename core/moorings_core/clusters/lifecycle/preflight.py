@@ -1,7 +1,5 @@
 """Judges all hosts together before any is changed: whose they are, and whether they are fit and distinct."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence

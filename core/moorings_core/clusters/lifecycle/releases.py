@@ -1,7 +1,5 @@
 """Gives each host the bundle for its platform, as a virtual environment of its own below /opt/moorings/releases."""
 
-from __future__ import annotations
-
 import shlex
 import tempfile
 from collections.abc import Sequence

@@ -4,8 +4,6 @@ A server that needs only another type is restarted with it. Any other machine ge
 interruption its pool has one machine too many, and shrinks as usual.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial

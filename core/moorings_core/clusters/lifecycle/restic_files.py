@@ -1,7 +1,5 @@
 """Copies the user's restic (machines.restic) to the nodes, since Debian 12 and Ubuntu 24.04 package one that is too old for backups."""
 
-from __future__ import annotations
-
 import bz2
 import hashlib
 import platform

@@ -1,7 +1,5 @@
 """Pieces of the shell scripts that change hosts."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import shlex

@@ -1,7 +1,5 @@
 """Takes the server and etcd off a host. Its agent and its pods keep running."""
 
-from __future__ import annotations
-
 from moorings_core.base.terminal.progress import say
 from moorings_core.clusters.uninstall.files import OF_DATA
 from moorings_core.config import installation

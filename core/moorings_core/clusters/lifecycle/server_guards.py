@@ -1,7 +1,5 @@
 """Refuses to change servers unless the store is safe. An empty server would start a new cluster, and nodes would stop all pods."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What a change of servers notes in the cluster before it begins, and settles at its end, even if another command gets there."""
 
-from __future__ import annotations
-
 from moorings_core.base.terminal.progress import say
 from moorings_core.client.drain_health import forget_baseline
 from moorings_core.client.paging import all_of

@@ -1,7 +1,5 @@
 """What one command has open: SSH connections, the cloud, the API, and a temporary directory."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager

@@ -1,7 +1,5 @@
 """Removes the nodes that have left the file: their pods move away, then the machine or the installation goes, then the Node."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The store swaps that a change of servers needs, and the store in the stored cluster file."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from moorings_core.base.terminal.progress import say

@@ -4,8 +4,6 @@ A host's link `current` moves only once its check has passed. So a host whose un
 stopped, and the next run begins there, with whichever release it is given.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Sequence
 from dataclasses import replace

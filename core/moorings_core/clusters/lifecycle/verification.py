@@ -1,7 +1,5 @@
 """`moorings check` as the last step of a creation, and after each step of an upgrade."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 from moorings_core.base.terminal.finding_output import PROGRESS

@@ -3,8 +3,6 @@
 Which cloud that is says the cluster; its backend makes the machines (`ports.cloud.MakesMachines`).
 """
 
-from __future__ import annotations
-
 import asyncio
 import tempfile
 from collections.abc import AsyncIterator, Collection, Mapping

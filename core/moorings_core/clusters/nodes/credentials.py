@@ -1,7 +1,5 @@
 """Issues a node's certificate and kubeconfig on the server, for a node that joins without a token."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

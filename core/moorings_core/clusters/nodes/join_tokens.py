@@ -1,7 +1,5 @@
 """Creates, lists and deletes the tokens with which nodes join."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Names of new nodes, which become host names and parts of paths."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

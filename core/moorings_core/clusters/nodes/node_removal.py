@@ -1,7 +1,5 @@
 """The steps of `moorings node remove` that are the same for labs and clouds."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Collection, Sequence
 from contextlib import asynccontextmanager

@@ -4,8 +4,6 @@ Such a claim exists from the server's first moment, so no StatefulSet or operato
 which the names of new volumes and the retention of backups follow: neither can then touch what the original claim had.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from functools import partial

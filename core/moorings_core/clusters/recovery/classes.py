@@ -3,8 +3,6 @@
 A class whose driver is gone keeps its name, because the class of a claim or of a StatefulSet's template can't be changed by a manifest.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from moorings_core.base.component_helpers.storage_class import DEFAULT, class_of, encrypts, is_default

@@ -1,7 +1,5 @@
 """`moorings cluster backups`."""
 
-from __future__ import annotations
-
 import tempfile
 from pathlib import Path
 

@@ -4,8 +4,6 @@ Such a backup is a snapshot of one file, the backup of the store. Its tags name 
 written last, so a backup that was interrupted is not listed. Source: restic's doc/075_scripting.rst.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Sequence
 from contextlib import suppress

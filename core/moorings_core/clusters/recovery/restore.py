@@ -1,7 +1,5 @@
 """`moorings cluster restore`: machines, the store, nodes, volumes, and the proof that the workloads run again."""
 
-from __future__ import annotations
-
 import asyncio
 import shlex
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Turns a backup's objects into those that the restored cluster starts with, and describes that as a plan."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 

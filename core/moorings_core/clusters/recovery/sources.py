@@ -1,7 +1,5 @@
 """Finds the backup that a user names: in a repository, in a file, or among the scheduled backups of the store."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Finds the backups of lost volumes: in the cluster's backup, or in the repositories that the restored store knows."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from moorings_core.base.terminal.progress import say

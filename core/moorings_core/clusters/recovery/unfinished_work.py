@@ -3,8 +3,6 @@
 That work may have ended since. A move that went on from its recorded phase would copy the old volume over the one in use.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers import volume_marks
 from moorings_core.base.component_helpers.volume_marks import (
     AWAITS_DATA,

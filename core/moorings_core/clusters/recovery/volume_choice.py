@@ -1,7 +1,5 @@
 """Decides where each waiting claim gets its data from. What has survived comes first, because it is newer than any backup. Pure."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass

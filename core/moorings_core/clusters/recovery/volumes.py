@@ -1,7 +1,5 @@
 """Gives the waiting claims of a restored cluster their data, and adopts the volumes that are newer than its backup."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 

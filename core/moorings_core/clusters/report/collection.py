@@ -1,7 +1,5 @@
 """Collects the report of a lab, of a cluster file's machines, or of a kubeconfig's cluster. What fails becomes a gap in it."""
 
-from __future__ import annotations
-
 import asyncio
 import platform
 from functools import partial

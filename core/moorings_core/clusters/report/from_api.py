@@ -1,7 +1,5 @@
 """The part of a report that comes from the API."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable
 

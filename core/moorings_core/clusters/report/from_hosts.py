@@ -1,7 +1,5 @@
 """The part of a report that needs no API: the logs and the state of hosts, and the logs of a lab's nodes."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Awaitable, Callable
 from pathlib import Path

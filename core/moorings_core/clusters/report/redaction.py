@@ -1,7 +1,5 @@
 """Blanks the fields of objects and cluster files in which users put secrets, and teaches the scrubber their values. Pure."""
 
-from __future__ import annotations
-
 import base64
 import re
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Removes secrets from free text: the values that are known to be secret, and whatever has the form of a credential. Pure."""
 
-from __future__ import annotations
-
 import base64
 import json
 import re

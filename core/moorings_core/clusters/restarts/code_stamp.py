@@ -4,8 +4,6 @@ A process holds an anonymous file whose name has the stamp of the code that it s
 next execve, so it is never stale. Source: memfd_create(2), which says that /proc/PID/fd shows the name.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 from collections.abc import Iterator

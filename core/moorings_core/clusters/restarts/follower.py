@@ -1,7 +1,5 @@
 """The component of a server or an agent that answers checks and requests for restarts."""
 
-from __future__ import annotations
-
 import asyncio
 from abc import ABC, abstractmethod
 from collections.abc import Collection, Iterable, Mapping

@@ -4,8 +4,6 @@ Requests are annotations of the cluster's ConfigMap, so only who may change the 
 Reports name fields, but have neither their values nor digests of them: a value may be a password.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass

@@ -1,7 +1,5 @@
 """An agent's side of restarts through the API. It reads the stored cluster file as it starts, so it keeps nothing."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Collection, Iterator, Mapping
 from pathlib import Path

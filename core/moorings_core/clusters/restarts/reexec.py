@@ -1,7 +1,5 @@
 """A process replaces itself, which needs no supervisor. Source: execve(2): the PID, the children and inheritable descriptors stay."""
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

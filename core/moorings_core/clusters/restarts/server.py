@@ -1,7 +1,5 @@
 """A server's side of restarts through the API: what it checks on its machine, and the verdict on a trial of new settings."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import tempfile

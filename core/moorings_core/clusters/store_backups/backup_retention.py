@@ -1,7 +1,5 @@
 """Names of scheduled backups, and which of them are kept. Pure."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Collection, Iterable

@@ -1,7 +1,5 @@
 """Restores a server's data from a backup. An interrupted restore is finished by the next one."""
 
-from __future__ import annotations
-
 import asyncio
 import tempfile
 from collections.abc import AsyncIterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Writes a verified backup, without replacing a file of another kind or cluster."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

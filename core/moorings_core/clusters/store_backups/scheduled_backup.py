@@ -5,8 +5,6 @@
 It prints the time of the newest backup in seconds since 1970, or says on stderr why there is no new one.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """The agent's mounts, loop devices and LUKS mappings. A disk that the administrator has mounted on the root, or on a pool, stays."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial

@@ -1,7 +1,5 @@
 """The files of server and agent. Only entries that moorings makes are deleted, by name: a directory may hold backups or anything else."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable
 from contextlib import suppress

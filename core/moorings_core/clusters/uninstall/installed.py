@@ -1,7 +1,5 @@
 """What there is to uninstall: by the units, or by flags and default directories where there is no unit."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

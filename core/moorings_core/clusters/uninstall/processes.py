@@ -1,7 +1,5 @@
 """Stops the units, and the helpers that outlive an agent on purpose: bird and HAProxy."""
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 None blocks an upgrade, since the cluster does not show whether it has been taken.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 

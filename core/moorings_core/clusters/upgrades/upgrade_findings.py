@@ -1,7 +1,5 @@
 """What an upgrade to this release changes in a cluster, and what is in its way: a finding with advice. Pure."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 

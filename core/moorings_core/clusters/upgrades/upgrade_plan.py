@@ -1,7 +1,5 @@
 """Reads what `upgrade_findings` and `upgrade_actions` judge, and tries the store with this release."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections.abc import Iterable, Sequence

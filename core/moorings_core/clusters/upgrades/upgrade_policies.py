@@ -4,8 +4,6 @@ Those releases take the gateway for its node, and give a pod a node's address at
 which connections pods make, so some actions begin with "if". Source: k8s.io/api/networking/v1, NetworkPolicySpec.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The Services that Ingresses and routes reach through the gateway, as `upgrade_policies` needs them. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 from urllib.parse import urlsplit

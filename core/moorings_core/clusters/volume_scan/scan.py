@@ -1,7 +1,5 @@
 """Asks the storage drivers of this host for their volumes. A driver's answer is complete, or has an error."""
 
-from __future__ import annotations
-
 import asyncio
 import tempfile
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Removes a run's objects and volumes. The anchor goes last, so the next run finishes a cleanup that was cut short."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """What each check is given. A check returns what it has observed to work, or raises Failed or Skipped."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Checks cluster DNS."""
 
-from __future__ import annotations
-
 import shlex
 from itertools import pairwise
 

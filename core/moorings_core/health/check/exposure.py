@@ -1,7 +1,5 @@
 """Checks the ways into the cluster: a Service of type LoadBalancer, and an Ingress."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import closing
 

@@ -1,7 +1,5 @@
 """Runs a command in a pod through the API. Source: k8s.io/apimachinery pkg/util/remotecommand, v4.channel.k8s.io."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

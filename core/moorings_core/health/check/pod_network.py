@@ -1,7 +1,5 @@
 """Checks pod to pod traffic between all pairs of probes, with small and with full packets."""
 
-from __future__ import annotations
-
 import shlex
 from itertools import permutations
 

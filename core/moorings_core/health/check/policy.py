@@ -1,7 +1,5 @@
 """Checks that a NetworkPolicy is enforced."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable
 from dataclasses import replace
 

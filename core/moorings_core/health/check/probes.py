@@ -1,7 +1,5 @@
 """Probe pods, and the commands that they run to try a hop."""
 
-from __future__ import annotations
-
 import shlex
 from collections import defaultdict
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """What a check is asked to do."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from moorings_core.ports.errors import MooringsError

@@ -1,7 +1,5 @@
 """Checks cluster IPs and node ports."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from moorings_core.base.component_helpers.probe_pods import url_of

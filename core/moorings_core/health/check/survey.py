@@ -1,7 +1,5 @@
 """Reads what a cluster has before anything is created: the nodes to probe, and what it is configured to offer."""
 
-from __future__ import annotations
-
 import random
 from collections import defaultdict
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Checks that a volume of a StorageClass keeps data from one pod to the next."""
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers.probe_pods import USER, last_words, probe_spec
 from moorings_core.base.component_helpers.storage_class import class_of
 from moorings_core.client.paging import pages_of

@@ -1,7 +1,5 @@
 """Bounded polling. It needs no right to watch, and a run has only a few objects."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncIterator, Awaitable, Iterable

@@ -1,7 +1,5 @@
 """Checks of what nodes, users and service accounts may do, and of their tokens."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 

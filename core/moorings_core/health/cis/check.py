@@ -1,7 +1,5 @@
 """What a check is given, and how it ends: it returns what holds, or raises Failed or Skipped."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Collection
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Checks of what the cluster's own API server and agents answer to a client without credentials."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 import warnings

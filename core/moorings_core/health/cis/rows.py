@@ -4,8 +4,6 @@ The rows follow the CIS Kubernetes Benchmark and the NSA/CISA Kubernetes Hardeni
 the tests' marker `security`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 It finds the plain forms of ruff's rules S301, S506, S602 and S605. It guards against mistakes, not against code that hides them.
 """
 
-from __future__ import annotations
-
 import ast
 import asyncio
 import re

@@ -1,7 +1,5 @@
 """Diff of the elements of sets and maps, between the actual and the desired state. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 

@@ -3,8 +3,6 @@
 Registers are 32 bits wide, 0..15; a value takes as many as it needs. Source: linux/netfilter/nf_tables.h.
 """
 
-from __future__ import annotations
-
 import struct
 
 from .wire import attribute, nested, number, text

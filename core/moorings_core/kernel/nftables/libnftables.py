@@ -1,7 +1,5 @@
 """The binding of libnftables by ctypes: for constant rules, which are written once and are best read as nft text."""
 
-from __future__ import annotations
-
 import asyncio
 import ctypes
 import threading

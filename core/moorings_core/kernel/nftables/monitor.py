@@ -1,7 +1,5 @@
 """Monitor of the nf_tables ruleset: reports changes by other processes."""
 
-from __future__ import annotations
-
 import asyncio
 import ctypes
 import errno

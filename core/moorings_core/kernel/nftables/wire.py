@@ -3,8 +3,6 @@
 Source: linux/netfilter/nf_tables.h, linux/netfilter/nfnetlink.h, linux/netlink.h.
 """
 
-from __future__ import annotations
-
 import os
 import struct
 from collections.abc import Iterator, Sequence

@@ -3,8 +3,6 @@
 Source: linux/pkt_sched.h, linux/gen_stats.h, linux/if_link.h, net/sched/sch_netem.c.
 """
 
-from __future__ import annotations
-
 import struct
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@ The kernel answers a deletion only when it has freed the device, after grace per
 The link is invisible and unusable long before (1 ms): that is when `remove_link` returns.
 """
 
-from __future__ import annotations
-
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import ExitStack
 

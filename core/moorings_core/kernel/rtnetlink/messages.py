@@ -4,8 +4,6 @@
 when sent with `Connection.apply`, which takes the state it leads to as done.
 """
 
-from __future__ import annotations
-
 import errno
 import struct
 from collections.abc import Mapping

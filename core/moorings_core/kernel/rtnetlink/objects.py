@@ -3,8 +3,6 @@
 Agents read the same links, addresses and routes every other second: what a message means is remembered.
 """
 
-from __future__ import annotations
-
 import socket
 import struct
 from collections.abc import Mapping

@@ -3,8 +3,6 @@
 Source: tc-tbf(8), linux/pkt_sched.h.
 """
 
-from __future__ import annotations
-
 import struct
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The netlink wire format as far as rtnetlink needs it. Sans-I/O. Source: linux/netlink.h, linux/rtnetlink.h."""
 
-from __future__ import annotations
-
 import socket
 import struct
 from collections.abc import Iterator

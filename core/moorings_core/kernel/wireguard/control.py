@@ -1,7 +1,5 @@
 """The connection on which a WireGuard device is read and changed. Source: wireguard.com/xplatform."""
 
-from __future__ import annotations
-
 import io
 import os
 import socket

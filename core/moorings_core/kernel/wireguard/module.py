@@ -3,8 +3,6 @@
 pyroute2 configures them in a child process that ends after each use: imported here, it would add 17 MB to an agent for good.
 """
 
-from __future__ import annotations
-
 import errno
 import socket
 import subprocess

@@ -3,8 +3,6 @@
 Source: wireguard.com/xplatform, the configuration protocol. wireguard-go speaks it, and so does our process for the kernel's module.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from ipaddress import ip_network
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 Its TUN link exists exactly as long as it runs. Source: wireguard-go's main.go and ipc/uapi_unix.go.
 """
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Puts back the routes that went with an interface, as the builder would, but in a millisecond. Source: rtnetlink(7), linux/rtnetlink.h."""
 
-from __future__ import annotations
-
 import errno
 import socket
 import struct

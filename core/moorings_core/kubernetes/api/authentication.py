@@ -2,8 +2,6 @@
 a joining machine (bootstrap token) or an OpenID Connect issuer. The first authenticator that accepts the token decides.
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 from collections.abc import Mapping, Sequence

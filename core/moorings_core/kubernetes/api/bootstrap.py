@@ -1,7 +1,5 @@
 """Bootstrap objects that every cluster has: namespaces, priority classes, the service `kubernetes`, the cluster file, storage classes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from datetime import date

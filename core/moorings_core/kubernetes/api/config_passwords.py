@@ -4,8 +4,6 @@ An agent that reads the Secret says so on its Node. As long as one of the nodes 
 earlier release that starts again reads nothing else.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ No clocks are compared: a server is gone once another one has renewed its own Le
 neither a skewed clock nor a store that pauses for all removes a server. Source: kube-apiserver, pkg/controlplane/reconcilers/lease.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Callable, Collection, Sequence

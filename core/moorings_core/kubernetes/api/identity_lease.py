@@ -3,8 +3,6 @@
 Source: KEP-1965, the labels and names of kube-apiserver.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """Last use of legacy service account tokens: a label on their Secret with the date, by which unused ones can be found."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import UTC, datetime, timedelta
 

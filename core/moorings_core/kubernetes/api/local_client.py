@@ -1,7 +1,5 @@
 """In-process API client, for components in the server's process: the API's own pipeline, without HTTP and without JSON."""
 
-from __future__ import annotations
-
 import asyncio
 import builtins
 import functools

@@ -1,7 +1,5 @@
 """Uids, and names of objects with metadata.generateName: the prefix and five random characters. Source: apiserver pkg/storage/names."""
 
-from __future__ import annotations
-
 import random
 
 LETTERS = "bcdfghjklmnpqrstvwxz2456789"

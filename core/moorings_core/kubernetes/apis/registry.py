@@ -3,8 +3,6 @@
 Source: the storage that upstream's pkg/registry installs for each resource.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.base.scheme.custom_resources.warnings import custom

@@ -5,8 +5,6 @@ What a kind does beside it, its Strategy says. Functions change the object they 
 Source: apiserver pkg/registry/rest (BeforeCreate, BeforeUpdate, BeforeDelete).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.component_helpers.annotations import TEMPLATE_GENERATION

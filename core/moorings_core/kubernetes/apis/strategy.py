@@ -5,8 +5,6 @@ Functions change the object they are given, which the caller owns. Source: apise
 RESTUpdateStrategy, RESTDeleteStrategy), and strategy.go of each kind in upstream's pkg/registry.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Literal

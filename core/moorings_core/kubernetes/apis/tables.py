@@ -3,8 +3,6 @@
 Each kind's columns are in its Strategy. Pure: `now` is an argument. Source: meta.k8s.io/v1 Table; upstream's printers.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Sequence
 from typing import Literal

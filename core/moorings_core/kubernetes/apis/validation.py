@@ -3,8 +3,6 @@
 What all kinds have is validated by `scheme.validation`, the rest by the kind's Strategy.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.facts import is_built_in
 from moorings_core.base.scheme.field_errors import FieldError
 from moorings_core.base.scheme.validation import declarative, legacy_ips, metadata

@@ -3,8 +3,6 @@
 Source: the WarningsOnCreate and WarningsOnUpdate of upstream's strategies.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.ports.objects import Object, Resource

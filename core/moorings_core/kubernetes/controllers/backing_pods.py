@@ -1,7 +1,5 @@
 """The pods that back a Service, as its ledgers follow them: a pod is looked at again when it has changed, or its node has."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorings_core.client.resources import NODES

@@ -3,8 +3,6 @@
 They count as their scale subresource says. Source: getScaleController in upstream's pkg/controller/disruption.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from moorings_core.base.scheme.custom_resources.printer_columns import path

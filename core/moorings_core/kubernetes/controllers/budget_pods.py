@@ -1,7 +1,5 @@
 """The pods of a disruption budget, by name and by owner."""
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Key, Object, is_deleting, name_of
 
 from . import pods

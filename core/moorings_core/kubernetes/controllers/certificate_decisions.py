@@ -1,7 +1,5 @@
 """What moorings' own signers write into a CertificateSigningRequest."""
 
-from __future__ import annotations
-
 import base64
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """The conditions of a status: lists of {type, status, reason, message, times}, one per type."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.component_helpers.conditions import is_true as is_true

@@ -1,7 +1,5 @@
 """Controller references: which controller owns an object, adoption of orphans and release of objects that no longer match."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 The name of a Job is made of the time that it is for: whatever crashes when, there is one for each time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 from email.utils import format_datetime

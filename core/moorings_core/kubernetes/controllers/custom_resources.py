@@ -3,8 +3,6 @@
 A kind that is established gets an informer and a cache; one that goes loses its informer, and its cache is empty by then.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, MutableMapping, Sequence
 from functools import partial

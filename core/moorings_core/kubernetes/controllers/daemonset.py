@@ -1,7 +1,5 @@
 """DaemonSet: one pod on each eligible node. Source of behaviour: upstream pkg/controller/daemon."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 from itertools import chain, islice

@@ -3,8 +3,6 @@
 Source: upstream pkg/controller/daemon, nodeShouldRunDaemonPod and util.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.component_helpers.node_affinity import is_selected

@@ -4,8 +4,6 @@ Sizes come from controllers/deployment_rolling.py, the status from controllers/d
 Each reconcile does one step of upstream's sync (pkg/controller/deployment): the caches include our writes, so the next step sees them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 

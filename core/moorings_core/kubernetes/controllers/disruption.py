@@ -1,7 +1,5 @@
 """PodDisruptionBudget status: expected, desired and healthy pods, and allowed disruptions. Source: upstream's disruption controller."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime

@@ -1,7 +1,5 @@
 """The model behind EndpointSlices and Endpoints: which pods back a Service, on which ports, in which condition. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 

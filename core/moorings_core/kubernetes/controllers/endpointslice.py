@@ -1,7 +1,5 @@
 """EndpointSlice: the endpoints of each Service, at most 100 to a slice, with as few slices written as possible."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """The ledger of a Service's slices: the wanted endpoints, the slices that hold each, and which slices may have to change."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 

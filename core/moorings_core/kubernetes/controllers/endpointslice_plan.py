@@ -4,8 +4,6 @@ Consumers pay for each changed slice, so an endpoint stays in the slice it is in
 full rewrite never happens. Source of behaviour: upstream staging/src/k8s.io/endpointslice.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections import Counter
 from collections.abc import Hashable

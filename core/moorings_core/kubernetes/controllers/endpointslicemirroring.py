@@ -3,8 +3,6 @@
 Source: upstream pkg/controller/endpointslicemirroring.
 """
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime

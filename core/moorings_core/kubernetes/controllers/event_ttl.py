@@ -3,8 +3,6 @@
 Upstream has etcd do the first, by leases. Source: kube-apiserver --event-ttl.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import time

@@ -4,8 +4,6 @@ Each finished pod is counted exactly once, whatever crashes when (controllers/jo
 failed pods themselves, so it survives a restart. Source of behaviour: upstream pkg/controller/job and ttlafterfinished.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 from itertools import islice, takewhile

@@ -3,8 +3,6 @@
 Source: upstream pkg/controller/job, pod_failure_policy.go, success_policy.go and indexed_job_utils.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ goes into status.uncountedTerminatedPods (an Indexed success into completedIndex
 taken off; (3) once that is stored, the uid leaves the list and the counter goes up in the same write. Source: KEP-2307.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import datetime
 from itertools import chain, islice

@@ -5,8 +5,6 @@ the day of last use in a label of the Secret, and since when it does so in a Con
 pkg/controller/serviceaccount/legacy_serviceaccount_token_cleaner.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 

@@ -1,7 +1,5 @@
 """The controller manager: runs all controllers on shared informers, with one list and one watch for each resource."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Sequence

@@ -4,8 +4,6 @@ Pods go first so that nothing they run against (Secrets, policies) is gone befor
 a live list confirms that nothing is left, as a cache may not know the newest object.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime

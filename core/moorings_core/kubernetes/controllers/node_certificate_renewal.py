@@ -1,7 +1,5 @@
 """Approves and signs the CertificateSigningRequests by which nodes renew their certificates: see `pki.renewal`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime
 

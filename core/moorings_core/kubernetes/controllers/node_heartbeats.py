@@ -1,7 +1,5 @@
 """When each node's heartbeat was last seen, by the local clock, and how many nodes of a zone are down or about to be."""
 
-from __future__ import annotations
-
 from collections import Counter, OrderedDict
 from dataclasses import dataclass
 from datetime import datetime

@@ -3,8 +3,6 @@
 A request takes its token by a write to the Secret that names the version, so of two requests only one can.
 """
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta

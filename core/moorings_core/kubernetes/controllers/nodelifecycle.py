@@ -7,8 +7,6 @@ once a node is heard again all others have a new grace period. Upstream holds ba
 Source of behaviour: upstream pkg/controller/nodelifecycle.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import datetime

@@ -1,7 +1,5 @@
 """The pods of a DaemonSet or StatefulSet as its ledger follows them, and their adoption."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

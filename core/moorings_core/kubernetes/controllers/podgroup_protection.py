@@ -3,8 +3,6 @@
 Source: upstream's pkg/controller/scheduling/podgroupprotection.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 

@@ -3,8 +3,6 @@
 Bound claims say since when no pod refers to them (condition Unused). Source: upstream's pvc_protection_controller.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 

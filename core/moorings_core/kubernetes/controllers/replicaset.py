@@ -3,8 +3,6 @@
 Source of behaviour: upstream pkg/controller/replicaset. Expectations are not needed here: the caches know our own writes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Sequence
 from datetime import datetime
 from itertools import islice

@@ -4,8 +4,6 @@ A quota's usage and the charges seen grow alike, so their difference, the offset
 beyond that is on its way, and is added to the caches' count. Where the offset is not exact it errs to more usage.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 

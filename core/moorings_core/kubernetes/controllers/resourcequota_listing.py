@@ -1,7 +1,5 @@
 """Joins a list with the summary of a cache that may be behind it or ahead of it, object by object."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from moorings_core.base.component_helpers.resource_lists import ResourceList, add_resources

@@ -1,7 +1,5 @@
 """The summary behind quotas: what the objects of one kind in a namespace use, and all that they have been charged."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Protocol
 from weakref import WeakSet

@@ -1,7 +1,5 @@
 """What can be scaled: built-in kinds, and custom ones as their CustomResourceDefinitions are now. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Summaries of the pods that a selector matches, and the objects whose selectors match a pod; neither walks a namespace."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 

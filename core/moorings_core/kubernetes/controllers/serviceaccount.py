@@ -1,7 +1,5 @@
 """The "default" ServiceAccount and the ConfigMap kube-root-ca.crt of every namespace."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 

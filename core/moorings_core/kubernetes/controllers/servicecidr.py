@@ -3,8 +3,6 @@
 Source: upstream pkg/controller/servicecidrs and the IPAddress repair loop of its API server.
 """
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Iterable, Sequence
 from datetime import datetime

@@ -3,8 +3,6 @@
 Source of behaviour: upstream pkg/controller/statefulset.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections.abc import Sequence
 from datetime import datetime

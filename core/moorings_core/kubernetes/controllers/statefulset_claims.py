@@ -3,8 +3,6 @@
 persistentVolumeClaimRetentionPolicy says whether claims go with their set (whenDeleted) and with pods that are scaled away (whenScaled).
 """
 
-from __future__ import annotations
-
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS
 from moorings_core.ports.client import Create, Patch
 from moorings_core.ports.errors import AlreadyExists, NotFound

@@ -1,7 +1,5 @@
 """Pods of a StatefulSet: ordinals, names, claims, and the pod of an ordinal from a revision's template. Pure."""
 
-from __future__ import annotations
-
 import re
 
 from moorings_core.ports.objects import Object, name_of

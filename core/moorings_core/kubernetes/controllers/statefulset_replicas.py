@@ -1,7 +1,5 @@
 """The ledger of a StatefulSet: how each pod stands. Only one that has changed, or whose claim or place has, is looked at again."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
 from datetime import datetime

@@ -4,8 +4,6 @@ The time runs from the taint's timeAdded, so a restart of the controller does no
 Source of behaviour: upstream pkg/controller/tainteviction.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """Timestamps of the API: RFC 3339 in UTC, with whole seconds (metav1.Time) or microseconds (MicroTime)."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 from moorings_core.ports.objects import Object

@@ -4,8 +4,6 @@ Such Secrets are only created by clients, which name the account in an annotatio
 pkg/controller/serviceaccount/tokens_controller.go.
 """
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Callable, Iterable, Sequence
 from datetime import datetime

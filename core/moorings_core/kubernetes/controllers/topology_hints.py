@@ -6,8 +6,6 @@ fifth above its share, and in slices that do not change they stay as they are wh
 Source: KEP-4444, KEP-3015, KEP-2433; upstream staging/src/k8s.io/endpointslice/{trafficdist,topologycache}.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence

@@ -4,8 +4,6 @@ Compiling against the schema of a kind takes tens of milliseconds, so it is done
 Source: upstream's validatingadmissionpolicystatus controller and apiserver policy/validating/typechecking.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Common writes of controllers: status updates, deletions and finalizers."""
 
-from __future__ import annotations
-
 from moorings_core.ports.client import Delete, Update
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object, Resource

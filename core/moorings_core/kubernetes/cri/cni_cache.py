@@ -4,8 +4,6 @@ A power cut or a full disk leaves an empty file, with which containerd never sto
 Source: libcni/api.go, getCachedResult; github.com/containernetworking/cni/issues/1055.
 """
 
-from __future__ import annotations
-
 import glob
 import json
 from contextlib import suppress

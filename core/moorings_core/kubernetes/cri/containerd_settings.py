@@ -3,8 +3,6 @@
 Source: containerd's docs/cri/config.md, versions 2 and 3 of the file. Files that it imports are not read.
 """
 
-from __future__ import annotations
-
 import json
 import socket
 import struct

@@ -1,7 +1,5 @@
 """containerd's command `ctr`, for what CRI has no call for."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from moorings_core.base import programs

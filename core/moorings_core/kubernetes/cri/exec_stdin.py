@@ -7,8 +7,6 @@ that holds both for as long as it runs, where the container has one.
 Source: containerd, cri/io/exec_io.go (ExecIO.Attach); containerd issues 12734 and 13934.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import PurePath
 

@@ -3,8 +3,6 @@
 A mount is a view of the image's snapshot, marked so that containerd keeps it however long it is used and whatever becomes of the image.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from .ctr import ctr

@@ -1,7 +1,5 @@
 """CRI messages from the specs of `ports.runtime`."""
 
-from __future__ import annotations
-
 import json
 import re
 from functools import cache

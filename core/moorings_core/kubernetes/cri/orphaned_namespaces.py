@@ -4,8 +4,6 @@ They are removed only from containerd's own state directory, as other programs m
 Source: containerd's pkg/cri/server/sandbox_run.go (RunPodSandbox) and pkg/netns; docs/cri/config.md, netns_mounts_under_state_dir.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterable, Sequence

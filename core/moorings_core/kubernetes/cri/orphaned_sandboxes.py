@@ -3,8 +3,6 @@
 Each has a shim, whose directory is the sandbox's bundle. Source: containerd issues 6860 and 10421; runtime/v2 shim protocol (delete).
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Registry mirrors for containerd: a hosts.toml for each registry, which it reads at every pull. Source: containerd's docs/hosts.md."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

@@ -3,8 +3,6 @@
 Source: containerd's runtime/v2/README.md (delete) and runc/manager (groupLabels); docs/cri/config.md, pod_annotations.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from pathlib import Path

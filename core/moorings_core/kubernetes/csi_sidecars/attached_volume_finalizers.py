@@ -3,8 +3,6 @@
 Source: external-attacher, SyncNewOrUpdatedPersistentVolume.
 """
 
-from __future__ import annotations
-
 import asyncio
 from weakref import WeakValueDictionary
 

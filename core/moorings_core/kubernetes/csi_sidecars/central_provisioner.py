@@ -4,8 +4,6 @@ A claim's place is the topology of its selected node. It is written on the claim
 be the same request, also after that node has gone. Source: external-provisioner, GenerateAccessibilityRequirements with --strict-topology.
 """
 
-from __future__ import annotations
-
 import json
 import random
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """The sidecars of one driver whose controller runs in the server (`ports.storage`). Nodes keep only what needs a mounted volume."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass
 

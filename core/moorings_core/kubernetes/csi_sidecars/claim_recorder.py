@@ -1,7 +1,5 @@
 """Keeps each volume's record in the storage (`component_helpers.claim_records`) equal to its PersistentVolume and claim."""
 
-from __future__ import annotations
-
 from weakref import WeakSet
 
 from moorings_core.base.component_helpers import csi_secrets

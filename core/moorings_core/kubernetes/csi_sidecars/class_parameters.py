@@ -3,8 +3,6 @@
 Source: external-provisioner, prepareProvision and removePrefixedParameters.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.base.component_helpers import csi_secrets

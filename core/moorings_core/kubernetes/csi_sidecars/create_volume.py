@@ -3,8 +3,6 @@
 Source: CSI CreateVolume; external-provisioner, prepareProvision and Provision.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

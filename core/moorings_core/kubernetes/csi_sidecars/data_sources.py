@@ -4,8 +4,6 @@ A volume of a driver that is on every node by itself can only be made where its 
 an annotation that the scheduler follows (upstream leaves the pod to luck).
 """
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 

@@ -9,8 +9,6 @@ that use the socket which the driver registered; of others the CSIDriver tells:
     metadata: {annotations: {storage.moorings.dev/sidecars: own}}
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from typing import Protocol

@@ -6,8 +6,6 @@ well, leaves it attached and is retried. For a driver without ControllerPublishV
 Source: external-attacher, csi_handler.go; CSI ControllerPublishVolume and ControllerUnpublishVolume.
 """
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 from moorings_core.base.component_helpers import csi_secrets

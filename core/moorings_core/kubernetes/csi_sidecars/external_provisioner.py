@@ -7,8 +7,6 @@ back-off, whoever chooses a node for it meanwhile.
 Source: CSI CreateVolume; external-provisioner's annotations, finalizers and final errors (checkError).
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

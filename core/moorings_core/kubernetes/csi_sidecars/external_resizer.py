@@ -11,8 +11,6 @@ A size that a driver cannot give is marked infeasible; the claim may then ask fo
 Source: external-resizer and the kubelet's volume manager (KEP-1790), and its plugin of local volumes.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from datetime import UTC, datetime

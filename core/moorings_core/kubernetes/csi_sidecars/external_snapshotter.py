@@ -3,8 +3,6 @@
 For their lifecycle see `snapshot_controller`. Source: external-snapshotter's API v1; CSI CreateSnapshot.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from moorings_core.base.component_helpers import csi_secrets

@@ -1,7 +1,5 @@
 """Finalizers of an object, written for exactly the version that was read."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.ports.client import Client

@@ -1,7 +1,5 @@
 """Confirms a cached object before data is deleted on its account."""
 
-from __future__ import annotations
-
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object, Resource, name_of

@@ -1,7 +1,5 @@
 """Objects of VolumeGroupSnapshots: contents, member snapshots and their statuses, as external-snapshotter makes them. Pure."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime

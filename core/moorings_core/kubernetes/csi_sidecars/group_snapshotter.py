@@ -7,8 +7,6 @@ For the common lifecycle see `snapshot_controller`. Members are deleted with the
 A driver that is on every node by itself takes groups of volumes of one node. Source: external-snapshotter's API v1, CSI GroupController.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from moorings_core.base.scheme.selectors import from_label_selector

@@ -1,8 +1,6 @@
 """Orphaned volumes: a driver has them, but there is no PersistentVolume. They are reported, never deleted. An intent is durable before
 CreateVolume and until the PersistentVolume exists, so orphans only come from removed finalizers or manually created volumes."""
 
-from __future__ import annotations
-
 import asyncio
 
 from moorings_core.base.log import get_logger

@@ -1,7 +1,5 @@
 """Formats bytes as resource quantities."""
 
-from __future__ import annotations
-
 from moorings_core.base.values.quantity import canonical
 
 

@@ -4,8 +4,6 @@ A provisioned volume that is to be deleted with its claim has a finalizer, so th
 Source: CSI DeleteVolume; sig-storage-lib-external-provisioner, syncVolume.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers import csi_secrets
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer

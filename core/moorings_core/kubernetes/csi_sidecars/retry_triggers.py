@@ -1,7 +1,5 @@
 """Which changes of an object make a retry after a failure worthwhile."""
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Object
 
 

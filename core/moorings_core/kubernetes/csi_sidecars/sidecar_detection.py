@@ -4,8 +4,6 @@ A sidecar is known by its image, and its driver by the directory of the socket t
 only is not seen here: then the driver's CSIDriver says so (see `driver_assignment`).
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Iterator

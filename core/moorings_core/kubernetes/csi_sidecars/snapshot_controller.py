@@ -8,8 +8,6 @@ A content with its finalizer is written before the driver is asked and stays unt
 What is of one kind alone are its Steps. Source: external-snapshotter's API v1.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Callable, Mapping, Sequence

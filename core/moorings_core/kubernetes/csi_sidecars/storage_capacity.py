@@ -3,8 +3,6 @@
 Asked again every REFRESH_SECONDS and whenever a volume came or went there. Source: external-provisioner's capacity controller (KEP-1472).
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """VolumeAttributesClass changes: ControllerModifyVolume for claims. Source: external-resizer's modify controller (KEP-3751)."""
 
-from __future__ import annotations
-
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker

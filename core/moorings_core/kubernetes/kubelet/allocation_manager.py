@@ -1,7 +1,5 @@
 """Carries out in-place resizes of this node's pods: allocates resources and updates containers."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Iterable

@@ -4,8 +4,6 @@ A full node has ten thousand lines: a library that makes an object of each would
 Source: cAdvisor's metrics/prometheus.go and prometheus_machine.go (names, types, help); Prometheus, text format 0.0.4.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Literal, NamedTuple

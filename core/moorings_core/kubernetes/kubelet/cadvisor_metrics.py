@@ -4,8 +4,6 @@ Data: which containers there are from the list of the runtime that the agent mak
 in a thread when a client asks. Source: upstream's pkg/kubelet/server/server.go (containerPrometheusLabelsFunc).
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 import time

@@ -6,8 +6,6 @@ Source: upstream's pkg/kubelet/cm/cgroup_manager_linux.go; systemd.slice(5), sys
 and cgroup-v2.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from contextlib import suppress

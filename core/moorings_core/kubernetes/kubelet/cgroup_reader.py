@@ -4,8 +4,6 @@ A cgroup is given by its path below the roots of the hierarchies, "" is the root
 Source: cAdvisor's container/libcontainer/handler.go (networkStatsFromProc) and fs/fs.go; proc_pid_net(5).
 """
 
-from __future__ import annotations
-
 import os
 import socket
 from collections.abc import Callable, Iterator

@@ -4,8 +4,6 @@ Source: kernel documentation, cgroup-v1 and cgroup-v2; cAdvisor's container/comm
 (usage), and github.com/opencontainers/cgroups, fs and fs2, which it reads with.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from typing import NamedTuple

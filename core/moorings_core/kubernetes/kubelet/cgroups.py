@@ -3,8 +3,6 @@
 A runtime leaves the parent directory of a removed sandbox behind; on cgroup v1 there is one in every hierarchy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import NamedTuple

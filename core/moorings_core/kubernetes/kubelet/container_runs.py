@@ -1,7 +1,5 @@
 """Finds the run of a container that a client means: for its log, for exec and for port-forwarding."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Runtime specs of a pod's sandbox and containers, from the pod's spec. Pure."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """The containers of a pod, and events about them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorings_core.client.events import EventRecorder, EventType

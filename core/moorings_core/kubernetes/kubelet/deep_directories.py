@@ -3,8 +3,6 @@
 A pod can nest directories beyond PATH_MAX and beyond Python's recursion limit, where `os.scandir` and `shutil.rmtree` fail.
 """
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

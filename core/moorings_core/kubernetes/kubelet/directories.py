@@ -3,8 +3,6 @@
 Containers don't mind: they have a volume itself, not the way to it. Source: the kubelet's setupDataDirs and makePodDataDirs (0750).
 """
 
-from __future__ import annotations
-
 import stat
 from pathlib import Path
 

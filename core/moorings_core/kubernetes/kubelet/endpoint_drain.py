@@ -4,8 +4,6 @@ First the EndpointSlices have to say that the pod is not ready, then its network
 is late shows by its traffic, whoever made it and however many nodes there are. Nothing is stored, so a new agent just waits again.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Collection, Iterable

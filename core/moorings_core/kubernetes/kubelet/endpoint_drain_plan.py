@@ -3,8 +3,6 @@
 Source: the Service and EndpointSlice APIs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from moorings_core.base.component_helpers.conditions import is_ready

@@ -3,8 +3,6 @@
 Source: KEP-3721; the kubelet's pkg/kubelet/util/env.
 """
 
-from __future__ import annotations
-
 import re
 
 NOTHING = r"[ \t]*(?:#[^\n]*)?"

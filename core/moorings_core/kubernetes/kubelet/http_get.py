@@ -4,8 +4,6 @@ A redirect on the same host is followed. What a user wrote stays a path and head
 Source: upstream's pkg/probe/http; Go's net/url (escaping) and net/http (redirects, checks of headers).
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -3,8 +3,6 @@
 Times of use are kept in memory: after a restart every image counts as just seen. Source: upstream's pkg/kubelet/images/image_gc_manager.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import os

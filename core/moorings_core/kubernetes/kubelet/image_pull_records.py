@@ -10,8 +10,6 @@ A record's key is the image's ID. If that image was already open under another n
     pulling/RANDOM              a line with the keys of the images from before the pull, then the name that is pulled
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import json

@@ -3,8 +3,6 @@
 Source: upstream's pkg/credentialprovider/keyring.go and config.go; docker's config.json.
 """
 
-from __future__ import annotations
-
 import base64
 import fnmatch
 import json

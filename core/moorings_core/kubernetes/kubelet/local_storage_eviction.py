@@ -5,8 +5,6 @@ files, containers' own files by the runtime. Volumes in memory have their limit 
 Source: upstream's pkg/kubelet/eviction, localStorageEviction.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import os

@@ -3,8 +3,6 @@
 Source: upstream's pkg/kubelet/nodestatus/setters.go and pkg/kubelet/kubelet_node_status.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorings_core.client.events import EventType

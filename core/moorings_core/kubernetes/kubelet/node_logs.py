@@ -6,8 +6,6 @@ that can write there would read the node's files by them.
 Source: the kubelet's ServeLogs, Go's net/http FileServer (listings, redirection of directories, ranges).
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import posixpath

@@ -3,8 +3,6 @@
 Source: upstream's pkg/kubelet/nodeshutdown.
 """
 
-from __future__ import annotations
-
 import asyncio
 import signal
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Whom the kernel kills first when the node's memory ends: a container's oom_score_adj. Pure. Source: upstream's pkg/kubelet/qos."""
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers.qos import qos_class
 from moorings_core.base.component_helpers.resource_lists import aggregate_container_resources
 from moorings_core.base.component_helpers.sidecars import sidecars

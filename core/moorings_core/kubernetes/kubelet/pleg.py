@@ -1,7 +1,5 @@
 """Pod lifecycle event generator (PLEG): lists all pods of the runtime once a second, and inspects one pod closely when it is synced."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict
 from collections.abc import Sequence

@@ -4,8 +4,6 @@ Init containers run in order, each to its end; sidecars (restartPolicy Always) m
 What ended is started again as the restart policy says, later each time. Source: upstream's pod lifecycle.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ Clients can bypass the scheduler by spec.nodeName. A rejected pod is Failed: its
 Source: the kubelet's general predicates (lifecycle/predicate.go).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 
 from moorings_core.base.component_helpers.host_ports import collides, host_ports

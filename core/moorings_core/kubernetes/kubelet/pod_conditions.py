@@ -1,7 +1,5 @@
 """Pod conditions that the agent sets: Initialized, Ready, ... Pure. Source: upstream's pkg/kubelet/status/generate.go."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.component_helpers.sidecars import is_sidecar

@@ -1,7 +1,5 @@
 """Pod and container metrics for /metrics, under the kubelet's names. Source: upstream's pkg/kubelet/metrics/metrics.go."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 

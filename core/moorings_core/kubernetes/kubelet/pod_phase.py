@@ -3,8 +3,6 @@
 Source: upstream's pkg/kubelet/kubelet_pods.go (getPhase) and pkg/kubelet/status/status_manager.go (TerminatePod).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from moorings_core.base.component_helpers.restart_policy import should_restart

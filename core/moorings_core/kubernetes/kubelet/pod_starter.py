@@ -1,7 +1,5 @@
 """Creates pod sandboxes and starts containers. Each step returns when to retry (seconds), or None on success."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace

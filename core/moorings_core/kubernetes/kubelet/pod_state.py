@@ -1,7 +1,5 @@
 """Node-wide settings for pods, and the state that the agent keeps of one pod between syncs."""
 
-from __future__ import annotations
-
 import asyncio
 import glob
 from collections.abc import Callable, Coroutine, Mapping

@@ -3,8 +3,6 @@
 Source: upstream's status generation: phase, conditions, container statuses.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Mapping
 from dataclasses import dataclass, field

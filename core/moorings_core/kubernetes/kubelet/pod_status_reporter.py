@@ -3,8 +3,6 @@
 Source: upstream's pkg/kubelet/kubelet_pods.go, generateAPIPodStatus.
 """
 
-from __future__ import annotations
-
 import time
 
 from moorings_core.ports.objects import Object, uid_of

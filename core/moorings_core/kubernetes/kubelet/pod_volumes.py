@@ -1,7 +1,5 @@
 """The volumes of pods and the objects that they refer to: made before a pod's containers, and kept fresh while it runs."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import replace
 

@@ -5,8 +5,6 @@ and the status is written if it changed. A pod that was deleted, or is gone from
 its uid never runs again.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

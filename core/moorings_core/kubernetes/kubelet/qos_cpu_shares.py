@@ -5,8 +5,6 @@ Their parent, `kubepods`, gets the node's capacity. The eviction threshold is no
 Source: upstream's pkg/kubelet/cm/qos_container_manager_linux.go and node_container_manager_linux.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 

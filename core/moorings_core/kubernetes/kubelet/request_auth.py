@@ -3,8 +3,6 @@
 Source: upstream's kubelet authentication and authorization (TokenReview, SubjectAccessReview on nodes and their subresources).
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Source: kube-scheduler's NodeResourcesFit, which the kubelet asks before it takes a pod or lets one grow.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 

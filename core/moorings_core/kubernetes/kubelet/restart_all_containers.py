@@ -4,8 +4,6 @@ Nothing is kept of it: runs that were made before that end are history, and whoe
 address and the volumes stay. Source: KEP-5532.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from moorings_core.base.component_helpers.restart_policy import ALL, action, restarts_all

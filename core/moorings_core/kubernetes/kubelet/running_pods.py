@@ -3,8 +3,6 @@
 Source: upstream's pkg/kubelet/server/server.go, getRunningPods; pkg/kubelet/container/runtime.go, Pod.ToAPIPod.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from moorings_core.ports.objects import Object

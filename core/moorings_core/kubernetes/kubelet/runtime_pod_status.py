@@ -1,7 +1,5 @@
 """The state of one pod in the container runtime: its sandboxes and the runs of its containers."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 

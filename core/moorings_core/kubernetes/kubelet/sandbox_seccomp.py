@@ -5,8 +5,6 @@ all else that they do for a sandbox. What is here is what they themselves call o
 needs. Source: OCI runtime specification, config-linux, seccomp; the kubelet's generatePodSandboxLinuxConfig.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -4,8 +4,6 @@ Data: containers' usage from the runtime, the node's from its cgroup (or the mac
 seconds, however often clients ask. Source: upstream's pkg/kubelet/apis/stats/v1alpha1, pkg/kubelet/metrics/collectors/resource_metrics.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 import datetime
 import time

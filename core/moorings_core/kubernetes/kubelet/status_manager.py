@@ -3,8 +3,6 @@
 Only the agent's own conditions are sent, merged by type: what schedulers and readiness gates write stays theirs.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict
 from collections.abc import Awaitable, Callable

@@ -3,8 +3,6 @@
 Source: the kubelet's pkg/kubelet/sysctl; k8s.io/component-helpers, node/util/sysctl. All of the safe ones have namespaces since Linux 4.15.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from moorings_core.base.log import get_logger

@@ -3,8 +3,6 @@
 Source: upstream's pkg/kubelet/kubelet.go, SyncTerminatingPod and SyncTerminatedPod.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from moorings_core.base.component_helpers.pod_claims import has_claims

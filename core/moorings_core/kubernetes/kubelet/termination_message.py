@@ -1,7 +1,5 @@
 """Termination messages: from a terminated container's file, or the end of its log with terminationMessagePolicy FallbackToLogsOnError."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections.abc import MutableMapping

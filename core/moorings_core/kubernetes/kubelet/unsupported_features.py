@@ -4,8 +4,6 @@ Source: the kubelet's admission, pkg/kubelet/lifecycle/predicate.go and handlers
 (resolveRecursiveReadOnly).
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from moorings_core.ports.errors import MooringsError

@@ -1,7 +1,5 @@
 """The parts of a scheduler that need no client, put together: the live scheduler and the offline one decide by the same."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from random import Random

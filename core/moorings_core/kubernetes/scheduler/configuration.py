@@ -1,7 +1,5 @@
 """What a scheduler is configured with, from a checked KubeSchedulerConfiguration (config/scheduler_configuration.py)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any

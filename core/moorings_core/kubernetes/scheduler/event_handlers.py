@@ -3,8 +3,6 @@
 Source: kube-scheduler's pkg/scheduler/eventhandlers.go. Which changes requeue is in `cluster_events`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from moorings_core.ports.objects import Key, Object, is_deleting, key_of, name_of, status_of

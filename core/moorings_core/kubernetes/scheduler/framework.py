@@ -4,8 +4,6 @@ Source: the interfaces of k8s.io/kube-scheduler/framework. Here a filter or scor
 node table, and plugins return their writes, which are stored in batches. No method may block or do I/O.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Container, Iterable, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The scheduler's latencies, which outlast its terms as the leader. Source: kube-scheduler's pkg/scheduler/metrics/metrics.go."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from typing import Literal

@@ -1,7 +1,5 @@
 """A scheduler over plain objects: synchronous, without client or event loop. It decides as the live one does, and writes nothing."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from contextlib import suppress

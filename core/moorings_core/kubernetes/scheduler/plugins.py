@@ -1,7 +1,5 @@
 """The plugins with state of their own (`framework.py`), in the order in which they run."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from .dynamic_resources.plugin import DynamicResources

@@ -4,8 +4,6 @@ Changes of nodes and of pods on them concern all unschedulable pods, other event
 a QueueingHintFn of upstream: a claim, anything about volumes, or a pod that their required affinity matches.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Iterable

@@ -4,8 +4,6 @@ A pod goes through `scheduling_cycle`, then through `binding_cycle` or `failure_
 Pods that concern extenders are decided in a task of their own, so that no other pod waits for these.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import time

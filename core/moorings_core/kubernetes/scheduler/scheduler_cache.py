@@ -3,8 +3,6 @@
 Source: AssumePod and ForgetPod of kube-scheduler's pkg/scheduler/backend/cache. After a restart it is filled from the API's lists.
 """
 
-from __future__ import annotations
-
 from moorings_core.client.large_objects import is_large
 from moorings_core.ports.objects import Key, Object, labels_of, name_of
 

@@ -6,8 +6,6 @@ Source: kube-scheduler's scheduling queue: back-off 1 s doubling to 10 s, a flus
 seconds of one monotonic clock that the caller passes in.
 """
 
-from __future__ import annotations
-
 import heapq
 import itertools
 from collections.abc import Collection

@@ -1,7 +1,5 @@
 """Addresses of simulated nodes and their pods. A node has the first address of its pod range, and pods have the others."""
 
-from __future__ import annotations
-
 import ipaddress
 import socket
 from collections.abc import Iterable, Iterator, Sequence

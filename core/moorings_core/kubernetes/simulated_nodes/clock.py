@@ -1,7 +1,5 @@
 """Timestamps of the API, and chance that is the same after a restart."""
 
-from __future__ import annotations
-
 import hashlib
 import time
 from datetime import datetime

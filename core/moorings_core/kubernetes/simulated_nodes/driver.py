@@ -1,7 +1,5 @@
 """Takes the objects of one kind through their lifecycle: plans a step at every change, and writes the steps that are due in batches."""
 
-from __future__ import annotations
-
 import asyncio
 import heapq
 import time

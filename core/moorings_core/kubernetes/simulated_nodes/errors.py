@@ -1,7 +1,5 @@
 """What can go wrong with stages."""
 
-from __future__ import annotations
-
 from moorings_core.ports.errors import MooringsError
 
 

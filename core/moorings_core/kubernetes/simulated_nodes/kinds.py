@@ -1,7 +1,5 @@
 """The kinds that stages can select and apply: the built-in ones, and those of established CustomResourceDefinitions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from functools import cache
 from typing import NamedTuple

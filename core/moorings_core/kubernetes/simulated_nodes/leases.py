@@ -1,7 +1,5 @@
 """Renews the leases of simulated nodes, evenly over their period, in batches. Source: KEP-589 (node leases)."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

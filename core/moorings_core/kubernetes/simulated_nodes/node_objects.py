@@ -1,7 +1,5 @@
 """The Node objects of simulated nodes. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from fractions import Fraction
 from functools import cache

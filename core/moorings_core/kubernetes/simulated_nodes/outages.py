@@ -1,7 +1,5 @@
 """When a simulated node is cut off: by the outages of the cluster file, or by its annotation. Pure."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import NamedTuple

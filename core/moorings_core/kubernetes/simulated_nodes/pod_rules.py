@@ -1,7 +1,5 @@
 """The lifecycle of pods by the rules of the cluster file: they start, run, end or restart, and are deleted."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 

@@ -1,7 +1,5 @@
 """The status of a simulated pod: running, or ended. Pure. Source: the kubelet's pkg/kubelet/status/generate.go."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.component_helpers.conditions import is_true as is_true

@@ -1,7 +1,5 @@
 """Makes the Node objects those of the cluster file: at the start all of them, and later one that was deleted, as an agent does."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Iterator, Mapping, Sequence

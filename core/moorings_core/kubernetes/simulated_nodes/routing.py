@@ -1,7 +1,5 @@
 """Chooses the client for the requests of stages: the in-process one authorizes nothing, and lists custom resources only as stored."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

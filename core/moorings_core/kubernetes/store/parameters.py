@@ -1,7 +1,5 @@
 """Parameters of the stores: what `server.store.parameters` accepts."""
 
-from __future__ import annotations
-
 from typing import Any
 from urllib.parse import urlsplit
 

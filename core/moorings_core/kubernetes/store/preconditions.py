@@ -1,7 +1,5 @@
 """Revisions and preconditions, decided on the event loop before anything is written: a conflict never reaches a disk."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from moorings_core.ports.store import DeleteRecord, Operation, PreconditionFailed

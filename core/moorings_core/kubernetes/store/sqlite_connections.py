@@ -7,8 +7,6 @@ connection after a moment without any finds out whether there is room again.
 Source: sqlite.org/vfs.html, sqlite.org/walformat.html, os_unix.c.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import sqlite3

@@ -5,8 +5,6 @@ Source: sqlite.org/wal.html, sqlite.org/c3ref/wal_checkpoint_v2.html (a checkpoi
 although commits still find room in the WAL).
 """
 
-from __future__ import annotations
-
 import asyncio
 import queue
 import sqlite3

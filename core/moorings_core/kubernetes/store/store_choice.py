@@ -3,8 +3,6 @@
 A server that started on an empty store with its old keys would tell the agents that there are no pods, and they would stop them all.
 """
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace

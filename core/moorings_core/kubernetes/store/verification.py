@@ -1,7 +1,5 @@
 """Checks that a copy of a store is complete: after a swap or a restore, and in a backup."""
 
-from __future__ import annotations
-
 import io
 import tempfile
 from collections.abc import Iterable, Mapping, Sequence

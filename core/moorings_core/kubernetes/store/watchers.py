@@ -1,7 +1,5 @@
 """Watchers of a store: each has a queue of committed batches; one that does not keep up is disconnected, not waited for."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 

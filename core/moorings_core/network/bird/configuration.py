@@ -7,8 +7,6 @@ several hops away, and then looks for the way to its next hops in its own table.
 Source: BIRD 2 user guide, BGP (direct, multihop, gateway), BFD; RFC 6286 (identifiers).
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterable, Mapping, Sequence
 from ipaddress import IPv4Address, ip_address

@@ -3,8 +3,6 @@
 What each component wants is kept beside its configuration, so that either can be changed while the other is not running.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Sequence

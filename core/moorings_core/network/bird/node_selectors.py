@@ -3,8 +3,6 @@
 No API server validates these, and a mistake that selected every node would open sessions with the wrong routers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.base.scheme.selectors import LabelSelector, Requirement

@@ -1,7 +1,5 @@
 """What the backends that speak BGP declare about their parameter `bgp`. `sessions` reads its value."""
 
-from __future__ import annotations
-
 from moorings_core.config.parameter_types import LABELS, TEXT
 from moorings_core.ports.needs import Need
 from moorings_core.ports.shapes import Either, Field, Flag, ListOf, Record, Text, Whole, Words

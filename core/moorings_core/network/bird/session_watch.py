@@ -1,7 +1,5 @@
 """Reports the node's BGP sessions that are down, whichever component has asked for them."""
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Housekeeping of a node: eviction, image garbage collection and over-commit, where the cluster file asks for them."""
 
-from __future__ import annotations
-
 from moorings_core.base.supervise import Run
 from moorings_core.client.events import EventRecorder
 from moorings_core.kubernetes.kubelet.cgroup_drivers import CgroupDriver

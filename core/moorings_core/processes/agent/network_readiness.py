@@ -1,7 +1,5 @@
 """The pod network's part in a node's Ready condition."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from moorings_core.base.component_helpers.conditions import is_ready

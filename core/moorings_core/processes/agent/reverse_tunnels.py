@@ -1,7 +1,5 @@
 """The agent's end of reverse tunnels: it keeps a few idle ones open, and replaces each that a server takes. See `api.reverse_tunnels`."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import socket

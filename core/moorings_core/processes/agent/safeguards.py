@@ -3,8 +3,6 @@
 An entry point of the group moorings.safeguard is `async hold(run)`, with the agent's directory for this boot. It runs until cancelled.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """How the stages of simulated nodes in a server's process reach its API over HTTPS."""
 
-from __future__ import annotations
-
 import secrets
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The steps of each port, for the swap controller."""
 
-from __future__ import annotations
-
 from moorings_core.swaps.dns.steps import DnsSteps
 from moorings_core.swaps.gateway.steps import GatewaySteps
 from moorings_core.swaps.network.dispatch import AnyNetworkSteps

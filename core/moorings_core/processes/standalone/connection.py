@@ -1,7 +1,5 @@
 """How a standalone backend reaches its cluster, and what it reads from its Node."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The swap controller in a pod."""
 
-from __future__ import annotations
-
 import os
 import socket
 from collections.abc import Collection, Mapping

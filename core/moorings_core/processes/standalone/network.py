@@ -1,7 +1,5 @@
 """The pod network of a node under another kubelet: what the agent's `NodeNetwork` needs, from the runtime and the API alone."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager, asynccontextmanager

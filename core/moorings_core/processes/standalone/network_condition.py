@@ -1,7 +1,5 @@
 """Clears a Node's condition NetworkUnavailable. Calico sets it when it stops, and the Node is then tainted."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Waits for the chart's DaemonSets: a swap leaves out a node whose pod has not started yet."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Collection

@@ -1,7 +1,5 @@
 """The step before `helm uninstall` deletes anything: the chart's pods remove what they have put on their nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 
 from moorings_core.base.component_helpers.node_conditions import is_ready

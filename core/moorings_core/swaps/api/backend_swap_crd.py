@@ -1,7 +1,5 @@
 """CustomResourceDefinition of BackendSwaps: a port of the running cluster gets another backend or other parameters."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorings_core.client.resources import BACKEND_SWAPS, CUSTOM_RESOURCE_DEFINITIONS

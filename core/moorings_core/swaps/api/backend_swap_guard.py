@@ -1,7 +1,5 @@
 """Authorization of BackendSwaps. The controller changes the cluster file for whoever writes one, so that takes the same rights."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from moorings_core.config.cluster_map import NAME, NAMESPACE

@@ -1,7 +1,5 @@
 """The component of a cloud on a server or a node, which sees only its own addresses in Services."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Callable

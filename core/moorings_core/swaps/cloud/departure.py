@@ -1,7 +1,5 @@
 """Has a cloud give up its Services one by one, each as soon as another cloud has served it for a while."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The annotations that say which of a Service's addresses belong to which cloud; `client/cloud_view.py` reads them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 

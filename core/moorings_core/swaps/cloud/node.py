@@ -1,7 +1,5 @@
 """Runs on a node the cloud in use, and those that the cluster is leaving, as the annotations of `config/cloud_choice.py` say."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Services as a cloud sees them on a node, where its component goes on running when the cloud is left or comes back."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

@@ -3,8 +3,6 @@
 The annotations of `config/cloud_choice.py` say which they are. Until the first swap the server's own cluster file counts.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Hashable
 from contextlib import suppress

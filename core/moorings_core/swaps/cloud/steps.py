@@ -1,7 +1,5 @@
 """The steps of a cloud swap: both clouds run, and no Service loses its old address before all have a working new one."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Mapping

@@ -3,8 +3,6 @@
 The nodes' probes can't show this. Source: k8s.io/api/networking/v1, NetworkPolicySpec.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from contextlib import suppress
 from ipaddress import ip_address, ip_network

@@ -1,7 +1,5 @@
 """What a swap of DNS would take away. Only reads."""
 
-from __future__ import annotations
-
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.client import Client
 from moorings_core.ports.losses import Forecast, Loss, LossKind, ObjectName, Waiver

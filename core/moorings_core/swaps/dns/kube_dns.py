@@ -3,8 +3,6 @@
 The nodes' servers have a slice each, and the traffic policy Local. An external DNS has a selector, and the policy Cluster.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection, Mapping
 from contextlib import suppress

@@ -4,8 +4,6 @@ A node has one port 53 and one EndpointSlice, so it runs one server at a time. A
 it serves; any other is restarted. While an external DNS is active and the node's server stands by, its endpoint is terminating.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection, Mapping
 from contextlib import suppress

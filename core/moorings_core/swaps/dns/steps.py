@@ -1,7 +1,5 @@
 """The steps of a swap of cluster DNS."""
 
-from __future__ import annotations
-
 import asyncio
 
 from moorings_core.ports import dns

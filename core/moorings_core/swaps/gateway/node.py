@@ -4,8 +4,6 @@ Another backend listens on the same ports (SO_REUSEPORT) before the former one s
 connections that the closed socket has not accepted yet. Source: socket(7); Linux 5.14's Documentation/networking/ip-sysctl.rst.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Coroutine

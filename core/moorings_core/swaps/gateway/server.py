@@ -1,7 +1,5 @@
 """Runs the controller of the gateway that the stored cluster file chooses, with the rights that it declares."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Callable

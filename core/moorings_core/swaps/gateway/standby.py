@@ -1,7 +1,5 @@
 """Which part of a swap's other choice the active gateway has to serve as well. Pure."""
 
-from __future__ import annotations
-
 from moorings_core.ports.gateway import Parameters, moves_listeners
 from moorings_core.swaps.follower import Assignment
 

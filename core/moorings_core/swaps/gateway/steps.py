@@ -1,7 +1,5 @@
 """The steps of a gateway swap. Nodes prove their data planes; the backend's controller says whether traffic is led to them."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Chooses the steps of a network swap by what it changes."""
 
-from __future__ import annotations
-
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.losses import Waiver
 from moorings_core.swaps.choice import Choice

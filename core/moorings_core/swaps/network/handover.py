@@ -3,8 +3,6 @@
 Nodes move in the order of their names, so one name in the directive tells every node who wires the pods of every other.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from ipaddress import ip_network

@@ -1,7 +1,5 @@
 """Empties nodes for a handover. A cordon is written together with the swap's mark, so only the swap's own are ever lifted."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from moorings_core.client import drain

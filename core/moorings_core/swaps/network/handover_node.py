@@ -4,8 +4,6 @@ A runtime calls DEL with its present configuration (containerd, cri/server/sandb
 and none starts until the runtime has read the new one. A file notes the result; without it, a restarted agent repeats the move.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable, Coroutine
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress

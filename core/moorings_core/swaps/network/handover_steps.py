@@ -1,7 +1,5 @@
 """The steps of a swap to or from a foreign CNI plugin: node by node, each drained, rewired and probed before it takes pods again."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress

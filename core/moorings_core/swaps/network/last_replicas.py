@@ -3,8 +3,6 @@
 The rollback waits and does not fail: without a directive, the nodes would follow the cluster file and restart all their pods at once.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Sequence

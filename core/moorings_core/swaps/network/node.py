@@ -1,7 +1,5 @@
 """The node's network component: runs the backend that wires pods and its transports, and does the node's part of each stage of a swap."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ What the source loses is tried too, so that a swap which repairs a network is ve
 The trial sends only the probes over the target, before pod traffic moves. The verification uses the routes that pods use.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence

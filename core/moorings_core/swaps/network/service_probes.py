@@ -1,7 +1,5 @@
 """Verifies that the pods of a node that has changed its CNI plugin reach Services and DNS."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Mapping
 

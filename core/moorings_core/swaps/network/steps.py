@@ -1,7 +1,5 @@
 """The steps of a network swap. Nodes probe each other over the target before pod traffic moves, and again afterwards."""
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 import time

@@ -4,8 +4,6 @@ Both serve the same table, so it does not matter which of them a connection meet
 began with (see ports/proxy: handover). A file for each backend that may have state in the kernel lets a restarted agent remove it.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Connections to Services from a probe pod: a pod's packets are forwarded, so they meet other rules than the node's own."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from contextlib import ExitStack, closing, suppress

@@ -1,7 +1,5 @@
 """A node's connections to the probe Service of a swap, which only the new proxy serves."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """The steps of a swap of the service proxy."""
 
-from __future__ import annotations
-
 import shlex
 from contextlib import suppress
 from functools import partial

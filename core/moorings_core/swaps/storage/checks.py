@@ -1,7 +1,5 @@
 """What the server can refuse of a storage swap before any driver starts, and what it says of each claim."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Sequence

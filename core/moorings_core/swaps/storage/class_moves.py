@@ -1,7 +1,5 @@
 """The VolumeMoves of a swap, towards the new class or back to the old one. Each volume gets one try in each direction."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Replaces and deletes the StorageClasses and CSIDrivers of a swap. Only an object that was examined is deleted, never a namesake."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from moorings_core.base.component_helpers import class_secrets

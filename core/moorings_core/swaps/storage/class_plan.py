@@ -1,7 +1,5 @@
 """The StorageClass that an entry of `storage` asks for, beside the present one. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple

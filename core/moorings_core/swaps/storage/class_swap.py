@@ -1,7 +1,5 @@
 """`moorings swap storage`: creates the BackendSwap of a class, and shows it and its moves."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from contextlib import suppress

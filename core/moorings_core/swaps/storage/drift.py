@@ -1,7 +1,5 @@
 """How the real class, CSIDriver and volumes differ from an entry of `storage`. `apply` and the swap judge by the same rules."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from contextlib import suppress

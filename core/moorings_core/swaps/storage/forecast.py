@@ -1,7 +1,5 @@
 """What the swap of a class takes from its claims, and why it could never finish. It only reads, in a command or in the server."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """`moorings volume forget`, which ends a storage swap: the former volumes go, and then the drivers that were kept for them."""
 
-from __future__ import annotations
-
 from moorings_core.base.command_errors import SwapTimeout
 from moorings_core.base.terminal.plan_review import TEXT_PREVIEW, Preview
 from moorings_core.base.terminal.progress import say

@@ -1,7 +1,5 @@
 """The workloads that will ask a class for a volume that it can no longer give."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 
 from moorings_core.base.component_helpers import pod_references

@@ -1,7 +1,5 @@
 """The drivers and classes that outlive a swap because volumes or snapshots still need them."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Sequence

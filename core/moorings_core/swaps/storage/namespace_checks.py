@@ -1,7 +1,5 @@
 """What the namespaces of claims must offer to their moves: quota, and the Secrets of the new class."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 

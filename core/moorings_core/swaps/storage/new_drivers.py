@@ -1,7 +1,5 @@
 """Waits for storage drivers that the nodes have been told to start."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """Reads what a swap of one class starts from."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from datetime import UTC, datetime
 

@@ -1,7 +1,5 @@
 """What a swap of one class leads to, decided from what existed when it was checked. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property

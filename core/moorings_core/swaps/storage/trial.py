@@ -1,7 +1,5 @@
 """Tries the new class under another name before it replaces the old one: room for every volume, and a real volume of each kind."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple

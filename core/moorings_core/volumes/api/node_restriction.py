@@ -1,7 +1,5 @@
 """What a node may write to VolumeMoves and backup tasks."""
 
-from __future__ import annotations
-
 from moorings_core.kubernetes.api.access.node_view import MutableFields, NodeView
 from moorings_core.ports.objects import Object, status_of
 

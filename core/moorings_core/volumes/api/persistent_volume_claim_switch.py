@@ -1,7 +1,5 @@
 """Admission plugin PersistentVolumeClaimSwitch: only the controller of VolumeMoves holds a claim or gives it another volume."""
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers.volume_marks import HOLD, MOVED_FROM, is_switched
 from moorings_core.kubernetes.api.admission.attributes import Attributes
 from moorings_core.kubernetes.api.admission.plugin import ClusterView, PluginStep

@@ -1,7 +1,5 @@
 """Admission plugin VolumeBackups: valid addresses and schedules, immutable specs, and protection of passwords and unfinished restores."""
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers import volume_marks
 from moorings_core.base.component_helpers.volume_marks import GROUP, HOLD, TASK_PLURALS
 from moorings_core.kubernetes.api.admission.attributes import Attributes

@@ -1,7 +1,5 @@
 """CustomResourceDefinitions for backups of volume data. `volume_backup_checks` has the rules that a schema can't express."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorings_core.base.limits import MAX_BACKUP_SET_CLAIMS, MAX_LISTED_BACKUPS, MAX_MOVED_PATH_BYTES, MAX_RESTORED_PATHS

@@ -1,7 +1,5 @@
 """Authorization of backups. Agents act on these objects as root, so their author needs the rights to do the same by hand."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 

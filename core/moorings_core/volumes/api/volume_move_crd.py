@@ -1,7 +1,5 @@
 """CustomResourceDefinition of VolumeMoves: the data of a claim goes to another volume while its pods run."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS, VOLUME_MOVES

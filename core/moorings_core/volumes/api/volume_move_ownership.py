@@ -3,8 +3,6 @@
 Agents exempt mover pods from deadlines, limits and eviction, and the controller finds and deletes its objects by these marks.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers.volume_marks import MOVE, is_mover, move_of, owning_moves
 from moorings_core.kubernetes.api.admission.attributes import Attributes
 from moorings_core.kubernetes.api.admission.plugin import ClusterView, PluginStep

@@ -3,8 +3,6 @@
 This also holds in a namespace that is being deleted. Its controller retries, so the Secret goes after the last volume.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """Backs up several claims at one instant."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Follows the tasks that the backup verbs create. The cluster goes on without the command."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """`moorings volume backup`: backs up a claim or a set now, and creates or changes its schedule."""
 
-from __future__ import annotations
-
 import hashlib
 import time
 from collections.abc import Sequence

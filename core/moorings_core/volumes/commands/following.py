@@ -1,7 +1,5 @@
 """Shows VolumeMoves: as rows of a table, and while they run, with a progress bar on a terminal."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """The former volumes that are kept after moves."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress

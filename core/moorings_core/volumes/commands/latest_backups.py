@@ -1,7 +1,5 @@
 """Which backups `moorings volume restore --latest` takes. It never mixes a set with other backups of its claims. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.ports.objects import name_of

@@ -1,7 +1,5 @@
 """Connects a namespace to a backup repository: its BackupRepository, its Secrets, and the copy of its password outside the cluster."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import os

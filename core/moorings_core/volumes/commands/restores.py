@@ -1,7 +1,5 @@
 """`moorings volume restore`: one VolumeRestore for each claim. A repeated command follows those that exist."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """What `moorings volume` does. All raise MooringsError."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress

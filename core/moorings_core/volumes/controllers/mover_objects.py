@@ -4,8 +4,6 @@ A mover pod has no container that runs. It stands for the agent's copier, so tha
 authorizer work for any CSI driver as they do for any pod.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from moorings_core.base.component_helpers.volume_marks import HOLD, MOVE, move_of

@@ -7,8 +7,6 @@ This is evidence, not proof: the trace does not see writes that bypass the devic
 is read. The final round relies on it only at the user's request.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 

@@ -4,8 +4,6 @@ A direct write invalidates cached pages only when all of it has ended, so a buff
 has already written. Direct reads also leave the application's cache alone. Source: open(2), the notes on O_DIRECT.
 """
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import mmap

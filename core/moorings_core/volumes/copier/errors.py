@@ -1,7 +1,5 @@
 """Why a copy ends."""
 
-from __future__ import annotations
-
 import errno
 
 from moorings_core.ports.errors import MooringsError

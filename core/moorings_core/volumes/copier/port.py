@@ -1,7 +1,5 @@
 """What a copy asks of its target, on this node (`target`) or on another one (`remote`). Arguments and results are JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Protocol
 

@@ -1,7 +1,5 @@
 """Progress of a round."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Sets of byte ranges: sorted, disjoint pairs of start and end. Pure."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from operator import itemgetter

@@ -1,7 +1,5 @@
 """The receiver of a copy: serves one volume as a target to the mover of one other node."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 import threading

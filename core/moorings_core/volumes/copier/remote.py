@@ -1,7 +1,5 @@
 """The target of a copy on another node: calls go to `receiver`; those without a result are not waited for."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Rounds of a copy: each brings the target to the source, syncs it, and verifies what it wrote."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Sequence
 

@@ -1,7 +1,5 @@
 """The target of a copy on this node: writes a directory tree or a block device, and verifies it by checksums."""
 
-from __future__ import annotations
-
 import errno
 import os
 import stat

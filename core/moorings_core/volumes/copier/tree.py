@@ -1,7 +1,5 @@
 """The directory tree of a volume, read without following links: its users may change it at any moment, also with bad intent."""
 
-from __future__ import annotations
-
 import errno
 import os
 import stat

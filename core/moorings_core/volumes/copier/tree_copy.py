@@ -5,8 +5,6 @@ stamps the file when it begins and may land much later, a mapping stamps it only
 The final round therefore opens every file, whatever its times are.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import secrets

@@ -1,7 +1,5 @@
 """Plan for the names of a target: what is removed, and which files are kept although all their names change. Pure."""
 
-from __future__ import annotations
-
 import stat
 from collections.abc import Mapping
 from typing import NamedTuple

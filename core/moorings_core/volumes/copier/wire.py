@@ -1,7 +1,5 @@
 """Messages between the movers of two nodes: two lengths, a JSON array, and bytes. Both sides show their node's certificate."""
 
-from __future__ import annotations
-
 import json
 import socket
 import ssl

@@ -1,7 +1,5 @@
 """What the copier is told about a backup task: its repository, and the options of its job."""
 
-from __future__ import annotations
-
 import base64
 from contextlib import suppress
 

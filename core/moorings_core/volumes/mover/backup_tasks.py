@@ -1,7 +1,5 @@
 """The mover of a VolumeBackup, a VolumeRestore or a RepositoryRequest: mounts the volume, and has the copier do the job."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from functools import partial

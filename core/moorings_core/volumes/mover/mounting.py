@@ -1,7 +1,5 @@
 """Volumes of a mover pod."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The life of one mover pod."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """Mover pods of a node: one task for each, from when it appears until it is deleted."""
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 from importlib import import_module

@@ -1,7 +1,5 @@
 """What movers use of the agent."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from moorings_core.base.component_helpers.pod_references import claims

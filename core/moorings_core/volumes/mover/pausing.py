@@ -1,7 +1,5 @@
 """The agent's side of a pause for a backup. `volumes.pod_pauses` has the protocol."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

@@ -4,8 +4,6 @@ A session is one copier's life. Its id in status.sender fences all that were bef
 so that they never wait while a new copier compares everything again.
 """
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 import time

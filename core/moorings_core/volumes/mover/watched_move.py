@@ -1,7 +1,5 @@
 """The VolumeMove or backup task of a mover pod: watched, and reported to."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

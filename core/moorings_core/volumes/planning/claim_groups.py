@@ -1,7 +1,5 @@
 """Which claims of a swap move together, because pods connect them. Pure."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator
 

@@ -1,7 +1,5 @@
 """What decides on moves, read once from the API into the form that controllers see."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Sequence

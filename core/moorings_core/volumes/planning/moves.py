@@ -1,7 +1,5 @@
 """VolumeMoves of swaps and of `moorings volume`: checked by the controller's own preflight, described, and created."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from typing import NamedTuple

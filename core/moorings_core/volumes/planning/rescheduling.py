@@ -1,7 +1,5 @@
 """Asks the offline scheduler whether the pods that a move deletes can be replaced beside the new volume."""
 
-from __future__ import annotations
-
 import asyncio
 
 from moorings_core.capacity import profiles, snapshot

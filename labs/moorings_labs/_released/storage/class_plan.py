@@ -1,7 +1,5 @@
 """Released as `moorings_labs.storage.class_plan`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any

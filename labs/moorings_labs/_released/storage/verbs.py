@@ -1,7 +1,5 @@
 """Released as `moorings_labs.storage.verbs`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, cast
 

@@ -5,8 +5,6 @@ resources during creation"; the IAM User Guide, "Grant a user permissions to pas
 too (kubernetes-sigs/aws-ebs-csi-driver#2190). An assumption: a resource that does not exist is reported as missing, not as denied.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 

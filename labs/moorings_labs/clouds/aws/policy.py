@@ -4,8 +4,6 @@ Source: the IAM User Guide, "Policy evaluation logic" and "IAM JSON policy eleme
 raises ValueError, so that a policy can't pass because a part of it was ignored.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field

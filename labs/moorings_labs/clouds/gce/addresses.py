@@ -1,7 +1,5 @@
 """IP addresses: reserved ones, and those that rules and machines are given."""
 
-from __future__ import annotations
-
 import ipaddress
 import itertools
 

@@ -4,8 +4,6 @@ Source: "IAM Permissions" of each method and "Authorization requires" of each fi
 permissions" of the guides to creating instances, disks, snapshots and load balancers. Where they differ, all are required.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 

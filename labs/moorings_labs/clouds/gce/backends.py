@@ -1,7 +1,5 @@
 """Backend services, health checks and target pools."""
 
-from __future__ import annotations
-
 from .call import Call
 from .cloud import Cloud
 from .documents import Json

@@ -1,7 +1,5 @@
 """One call, as tests see it in `GceDouble.calls`, and as hooks may change what becomes of it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from .documents import Json

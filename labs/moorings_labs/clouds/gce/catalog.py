@@ -1,7 +1,5 @@
 """What a project has from the beginning: regions, zones, types of machines and disks, the network "default"; and the project itself."""
 
-from __future__ import annotations
-
 from .call import Call
 from .cloud import VIEW, Cloud
 from .documents import Json

@@ -3,8 +3,6 @@
 Source: "Organization policy constraints" in Resource Manager's docs; status, reason and wording from compute-image-tools#1834.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 
 from .documents import Json

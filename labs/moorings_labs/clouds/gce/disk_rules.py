@@ -4,8 +4,6 @@ Sources: machine-pd-compatibility.json of gcp-compute-persistent-disk-csi-driver
 (DataBiosphere/dsub#301); the driver's #1816, #2054 and #2182 for IOPS; the wording of the refusal from astronomer/astronomer#2463.
 """
 
-from __future__ import annotations
-
 from .documents import Json
 from .errors import GceError
 

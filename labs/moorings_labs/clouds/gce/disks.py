@@ -1,7 +1,5 @@
 """Disks, snapshots and images."""
 
-from __future__ import annotations
-
 import re
 
 from .call import Call

@@ -1,7 +1,5 @@
 """Types that all modules of the double share."""
 
-from __future__ import annotations
-
 from ipaddress import IPv4Network, IPv6Network
 from typing import Any
 

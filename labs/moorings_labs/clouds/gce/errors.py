@@ -1,7 +1,5 @@
 """Errors as the Compute Engine API answers them."""
 
-from __future__ import annotations
-
 import re
 
 from .documents import Json

@@ -3,8 +3,6 @@
 Source: "Troubleshooting resource availability errors", "Troubleshooting quota errors" and "Rate quotas" in Compute Engine's docs.
 """
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Partial answers: the parameter `fields`, as "items(name,selfLink),nextPageToken" or "items/name"."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

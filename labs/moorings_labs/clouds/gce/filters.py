@@ -1,7 +1,5 @@
 """The parameter `filter` of lists: regular expressions (`name eq web-.*`, `(a eq x) (b ne y)`), or AIP-160 (`labels.a=b AND id > 3`)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from typing import Any

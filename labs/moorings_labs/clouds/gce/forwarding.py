@@ -1,7 +1,5 @@
 """Forwarding rules."""
 
-from __future__ import annotations
-
 from .addresses import external_address, internal_address, occupied, subnetwork_of
 from .call import Call
 from .cloud import Cloud

@@ -4,8 +4,6 @@ Sources: "IAM overview" (a member has the permissions of all roles that are boun
 accounts" of Compute Engine (an instance's token is limited by its access scopes, too).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from typing import NamedTuple

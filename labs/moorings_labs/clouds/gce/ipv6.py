@@ -3,8 +3,6 @@
 External ranges are those for documentation (RFC 3849), which lead nowhere.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import itertools
 

@@ -1,7 +1,5 @@
 """Judges requests, and the double's own answers, by the schemas of Google's discovery document."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

@@ -3,8 +3,6 @@
 Inside the double a resource is named by its path without the project, as "zones/europe-west4-a/instances/node-1".
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Lists: of one scope or of all, filtered, ordered, in pages."""
 
-from __future__ import annotations
-
 import base64
 import binascii
 from collections.abc import Mapping, Sequence

@@ -4,8 +4,6 @@ Sources: "Machine families resource and comparison guide", "Live migration proce
 Compute Engine's docs. A size that a series lacks, such as e2-standard-6, passes here.
 """
 
-from __future__ import annotations
-
 import re
 
 from .cloud import Cloud

@@ -1,7 +1,5 @@
 """Networks, subnetworks, routes and firewall rules."""
 
-from __future__ import annotations
-
 import re
 
 from .addresses import range_of

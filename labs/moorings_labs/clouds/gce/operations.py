@@ -1,7 +1,5 @@
 """Asynchronous operations: what a call asks for takes effect when its operation ends."""
 
-from __future__ import annotations
-
 import secrets
 import threading
 import time

@@ -4,8 +4,6 @@ Sources: the discovery documents iam.v1, cloudresourcemanager.v1 and serviceusag
 role keeps its ID for weeks), "Understanding allow policies" (etags, versions, deleted members) and "Access change propagation".
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import NamedTuple

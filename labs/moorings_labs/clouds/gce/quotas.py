@@ -1,7 +1,5 @@
 """Quotas: how much of something project and region may have. The names are those of the schema `Quota`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """What exists in a project, in a form that is the same for each run that leads to the same end."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

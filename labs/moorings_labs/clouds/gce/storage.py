@@ -4,8 +4,6 @@ Sources: the discovery document storage.v1; "IAM roles for Cloud Storage". Names
 project's viewers, editors and owners, and replacing an object also needs the permission to delete it.
 """
 
-from __future__ import annotations
-
 import base64
 import re
 

@@ -1,7 +1,5 @@
 """All resources of the project by path, and who refers to whom."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from .documents import Json

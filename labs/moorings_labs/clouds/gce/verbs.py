@@ -1,7 +1,5 @@
 """The methods that all collections share: get, insert, patch, update, delete, setLabels."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Nothing is in clear text under `wireguard`: no packet for a pod crosses a switch, bare or in VXLAN."""
 
-from __future__ import annotations
-
 import time
 from ipaddress import ip_network
 

@@ -1,7 +1,5 @@
 """The judges that run the functions of a check file."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial

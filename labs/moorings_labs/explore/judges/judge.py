@@ -1,7 +1,5 @@
 """What a judge implements. A trial makes all calls from one thread."""
 
-from __future__ import annotations
-
 from moorings_labs.explore.stage import Stage
 from moorings_labs.explore.steps import Round
 

@@ -1,7 +1,5 @@
 """Nothing leaks: a lab that has recovered has no sandbox, link, address or volume that no pod or claim explains."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorings_cni.ipam import GATEWAY_SOURCE

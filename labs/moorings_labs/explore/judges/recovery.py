@@ -1,7 +1,5 @@
 """Workloads recover: what was healthy at the start is healthy again, by the measure of swaps and drains."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 

@@ -1,7 +1,5 @@
 """`cluster status` agrees with reality: it names a node that is off, and has no complaint about a lab that has recovered."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The canaries' requests fail only while a fault explains it, and connections that a policy denies never pass."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from contextlib import suppress

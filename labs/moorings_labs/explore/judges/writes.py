@@ -1,7 +1,5 @@
 """Acknowledged writes survive, in volumes and in the API, and a volume never has two writers."""
 
-from __future__ import annotations
-
 import itertools
 import socket
 import time

@@ -1,7 +1,5 @@
 """What a reader of a capture needs to know of the lab: the names of addresses, and the ports of tunnels."""
 
-from __future__ import annotations
-
 import threading
 import time
 from contextlib import suppress

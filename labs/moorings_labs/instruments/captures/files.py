@@ -1,7 +1,5 @@
 """A lab's directory of capture files, which keeps the newest."""
 
-from __future__ import annotations
-
 import fcntl
 import re
 from contextlib import suppress

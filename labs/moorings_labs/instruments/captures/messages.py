@@ -1,7 +1,5 @@
 """What the recorder is told, and what it reports."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

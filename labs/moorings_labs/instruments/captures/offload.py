@@ -8,8 +8,6 @@ Each capture holds a shared lock on a file for the interface, and the last one r
 the next capture there does.
 """
 
-from __future__ import annotations
-
 import fcntl
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress

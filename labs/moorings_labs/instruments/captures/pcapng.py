@@ -3,8 +3,6 @@
 Source: draft-ietf-opsawg-pcapng, section 4.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterator, Mapping, Sequence
 from ipaddress import ip_address

@@ -1,7 +1,5 @@
 """Where a capture listens: the interfaces that a target means, and who sends on them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from moorings_core.kernel import rtnetlink

@@ -1,7 +1,5 @@
 """The process of a capture. Its file can be read at any time."""
 
-from __future__ import annotations
-
 import select
 import shutil
 import threading

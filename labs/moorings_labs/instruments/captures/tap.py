@@ -1,7 +1,5 @@
 """A packet socket that follows its point: a power cycle replaces a node's namespace, and the switch's port to it."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Callable
 from contextlib import ExitStack, suppress

@@ -1,7 +1,5 @@
 """A load as a test sees it."""
 
-from __future__ import annotations
-
 import warnings
 from collections import Counter
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """One kind of request in a load."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The agent's part of the standby: takes over the sockets, runs the keeper, and keeps the saved state current."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import subprocess

@@ -3,8 +3,6 @@
 Runs as `python -I -S keeper.py` on every node, so it imports only what costs little memory. It sleeps while no query arrives.
 """
 
-from __future__ import annotations
-
 import _socket
 import fcntl
 import os

@@ -1,7 +1,5 @@
 """The files between the agent and the stand-in. Each has a line with its version, and then one JSON value in each line."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path

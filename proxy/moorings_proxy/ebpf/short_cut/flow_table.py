@@ -3,8 +3,6 @@
 Policies judge only the client's packets, so conntrack has to be told who the client is.
 """
 
-from __future__ import annotations
-
 import socket
 import struct
 import time

@@ -3,8 +3,6 @@
 It evaluates no policy: a pod is left out if the rules would so much as look at it, and all are if there are rules that it does not know.
 """
 
-from __future__ import annotations
-
 import socket
 import zlib
 from collections.abc import Iterator, Sequence

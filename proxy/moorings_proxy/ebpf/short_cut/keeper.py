@@ -1,7 +1,5 @@
 """The thread that keeps the short cut in step with the node. The kernel closes the gate at each change, and this opens it again."""
 
-from __future__ import annotations
-
 import os
 import select
 import socket

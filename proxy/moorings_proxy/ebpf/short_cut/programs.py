@@ -1,7 +1,5 @@
 """The loaded programs of forwarding.c, their maps and their links. Blocking; works in the caller's network namespace."""
 
-from __future__ import annotations
-
 import errno
 import os
 import struct

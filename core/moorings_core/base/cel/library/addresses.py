@@ -1,7 +1,5 @@
 """CEL library: IP addresses and CIDRs. Source: apiserver pkg/cel/library/ip.go, cidr.go."""
 
-from __future__ import annotations
-
 import ipaddress
 from typing import Any
 

@@ -3,8 +3,6 @@
 A check is a message whose text is the attributes as JSON; the authorizer is given with each evaluation.
 """
 
-from __future__ import annotations
-
 import contextvars
 import json
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """CEL library: lists. Source: apiserver pkg/cel/library/lists.go."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from itertools import pairwise
 from typing import Any

@@ -4,8 +4,6 @@ Comparisons are of quantities and of versions: the evaluator distinguishes overl
 once, over anything.
 """
 
-from __future__ import annotations
-
 from fractions import Fraction
 from typing import Any
 

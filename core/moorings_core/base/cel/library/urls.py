@@ -1,7 +1,5 @@
 """CEL library: URLs. Source: apiserver pkg/cel/library/urls.go; Go's net/url."""
 
-from __future__ import annotations
-
 import ipaddress
 import json
 import re

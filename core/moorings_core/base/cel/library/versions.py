@@ -1,7 +1,5 @@
 """CEL library: semantic versions. Source: semver.org 2.0.0; apiserver pkg/cel/library/semverlib.go."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Requests and responses as header fields. Source: RFC 9113 sections 8.2 and 8.3."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 

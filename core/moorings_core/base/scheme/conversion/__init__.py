@@ -5,8 +5,6 @@ the client uses; the strategy of the kind works on the storage version. Pure. So
 pkg/apis/autoscaling/v1 (conversion.go), and kubeapiserver's storage factory (cohabitating resources).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Conversion of an autoscaler's behavior to and from the v1 annotation: upstream's internal structure, with its Go names."""
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Object
 
 _RULES = {

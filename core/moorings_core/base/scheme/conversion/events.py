@@ -1,7 +1,5 @@
 """Conversion of Events: core/v1 is stored; events.k8s.io/v1 has the same fields by other names."""
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Object, Resource
 
 from .normalize import normalized

@@ -1,7 +1,5 @@
 """Normalization after a conversion: empty fields are written as the served API writes them."""
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.facts import definition_of
 from moorings_core.base.scheme.omitempty import fill_empty_fields
 from moorings_core.base.scheme.schema import named, prune

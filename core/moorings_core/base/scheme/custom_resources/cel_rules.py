@@ -4,8 +4,6 @@ A rule over oldSelf runs where there is an old value; any other rule that fails 
 warns (ratcheting). Source: apiextensions-apiserver pkg/apiserver/schema/cel.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """Status of CustomResourceDefinitions: accepted names, Established. Source: apiextensions controller/status, establish."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterable
 

@@ -3,8 +3,6 @@
 Source: apiextensions-apiserver pkg/apis/apiextensions/validation, v1/defaults.go, registry/customresourcedefinition.
 """
 
-from __future__ import annotations
-
 import functools
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence

@@ -3,8 +3,6 @@
 Source: the Go structures of apiextensions-apiserver's pkg/apis/apiextensions, whose fields have no other names in JSON.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """OpenAPI schemas of custom resources. Source: apiextensions-apiserver pkg/controller/openapi/builder."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from moorings_core.base.scheme import field_descriptions

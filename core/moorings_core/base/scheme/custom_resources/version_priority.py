@@ -1,7 +1,5 @@
 """Version priority: the order of an API's versions. Source: apimachinery pkg/version/helpers.go."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

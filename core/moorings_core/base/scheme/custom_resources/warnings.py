@@ -1,7 +1,5 @@
 """Warnings about custom resources. Source: apiextensions registry/customresource/validator.go."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorings_core.base.values.names import label_key_complaints

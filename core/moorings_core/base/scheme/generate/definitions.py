@@ -5,8 +5,6 @@ s patch strategy, l list type, m list map keys, a atomic map (0: not, whatever i
 x group-version-kinds, g how nothing is written, b which structs it is embedded by (`omitempty`).
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from pathlib import Path

@@ -4,8 +4,6 @@ A proto field's name differs from its JSON name in a few places (letter case, em
 A "bare" field has no pointer in Go, which then writes it even when there is nothing: only the Go struct shows that.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from pathlib import Path

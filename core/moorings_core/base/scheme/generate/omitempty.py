@@ -5,8 +5,6 @@ without it is left out when it holds nothing.
 The short key b names the embedded structs that a field is in. Source: encoding/json on the `json` tags of k8s.io/api and its neighbours.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Served resources for the facts: stable versions of every group, from upstream's recorded discovery documents."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

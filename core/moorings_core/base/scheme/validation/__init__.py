@@ -3,8 +3,6 @@
 Every function returns the errors of one value, at its path, with upstream's messages. What single kinds have is in `apis`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.limits import MAX_FIELD_ERRORS

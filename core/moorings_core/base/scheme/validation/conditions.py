@@ -1,7 +1,5 @@
 """Validation of conditions of the common form (metav1.Condition). Source: apimachinery's apis/meta/v1/validation."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -3,8 +3,6 @@
 Source: apimachinery's pkg/api/validate, and the +k8s tags of k8s.io/api.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import replace

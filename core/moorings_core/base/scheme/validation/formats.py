@@ -3,8 +3,6 @@
 Source: apimachinery's util/validation, and upstream's ValidateQualifiedName and ValidateCSIDriverName.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

@@ -3,8 +3,6 @@
 Source: apimachinery's util/validation/ip.go (IsValidIPForLegacyField, IsValidCIDRForLegacyField).
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Validation of object metadata, for every kind."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from moorings_core.base.scheme.facts import is_built_in

@@ -3,8 +3,6 @@
 Source: upstream's validateResourceName and its neighbours, and pkg/apis/core/helper.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.field_errors import FieldError, Path, invalid
 from moorings_core.base.values import names
 from moorings_core.base.values.names import HUGE_PAGES, is_native

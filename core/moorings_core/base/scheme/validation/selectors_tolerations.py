@@ -3,8 +3,6 @@
 The scheduler and the controllers rely on them: what is stored has the fields that they read.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.scheme.field_errors import FieldError, Path, forbidden, invalid, not_supported, required

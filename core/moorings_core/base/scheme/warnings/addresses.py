@@ -1,7 +1,5 @@
 """Warnings about valid IP addresses and CIDRs that are not in canonical form. Source: apimachinery util/validation/ip.go."""
 
-from __future__ import annotations
-
 import ipaddress
 
 from moorings_core.base.addresses import strip_leading_zeros

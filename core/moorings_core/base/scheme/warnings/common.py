@@ -1,7 +1,5 @@
 """Helpers that several kinds of warnings share: quoted texts, fractional bytes, volume types that no longer work."""
 
-from __future__ import annotations
-
 import json
 
 from moorings_core.base.values import quantity

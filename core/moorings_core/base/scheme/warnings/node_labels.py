@@ -1,7 +1,5 @@
 """Warnings about deprecated node labels in selectors. Source: upstream's pkg/api/node/util.go."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.base.scheme.field_errors import Path

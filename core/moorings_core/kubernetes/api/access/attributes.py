@@ -1,7 +1,5 @@
 """Authorization attributes and decisions. Source: apiserver authorizer.Attributes."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Union authorizer: the server's authorizers in order, the first that allows a request decides. Source: upstream's union authorizer."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.kubernetes.api.requests.context import MASTERS

@@ -4,8 +4,6 @@ They are reconciled at every start as upstream does it: missing rules are added,
 autoupdate "false" are left alone. Computing the writes is pure.
 """
 
-from __future__ import annotations
-
 import functools
 import json
 from collections.abc import Callable, Iterator

@@ -3,8 +3,6 @@
 Source: upstream's bootstrap token authenticator and k8s.io/cluster-bootstrap.
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 import datetime

@@ -5,8 +5,6 @@ addresses of the API servers amounts to cluster-admin, so it takes what upstream
 have: the verb `escalate` on ClusterRoles.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from moorings_core.config.cluster_map import NAME

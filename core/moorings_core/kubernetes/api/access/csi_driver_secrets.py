@@ -5,8 +5,6 @@ sidecar containers are excluded: the sidecars' secrets are not for every node. A
 write, and what a node writes names no other secrets than class and claim do: see NodeRestriction.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorings_core.base.component_helpers import csi_secrets

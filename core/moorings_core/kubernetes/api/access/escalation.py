@@ -3,8 +3,6 @@
 Source: upstream's policy-based storage of roles and bindings.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from moorings_core.kubernetes.api.requests import status_errors

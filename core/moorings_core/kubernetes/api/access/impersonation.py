@@ -4,8 +4,6 @@ Constrained impersonation (verb "impersonate:MODE") is limited to requests for w
 the legacy verb "impersonate" allows all requests. Source: upstream's impersonation filters.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from urllib.parse import unquote

@@ -4,8 +4,6 @@ It indexes pods by node only; what they refer to is read from the pods at each d
 Source: upstream's node authorizer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from moorings_core.base.component_helpers.pod_references import claims, config_maps, secrets

@@ -3,8 +3,6 @@
 A user's permissions in a namespace are computed once and cached until a role or binding changes.
 """
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Limits what roles grant to the certificate of a node that has no Node object: a certificate outlives the deletion of its node."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from moorings_core.config.cluster_map import NAME, NAMESPACE

@@ -3,8 +3,6 @@
 Source: upstream's pkg/serviceaccount claims; the extra fields for pod, node and credential are upstream's.
 """
 
-from __future__ import annotations
-
 import base64
 import datetime
 import functools

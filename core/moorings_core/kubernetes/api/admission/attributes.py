@@ -1,7 +1,5 @@
 """Admission attributes: one write as plugins, policies and webhooks see it. Source: upstream's admission.Attributes."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

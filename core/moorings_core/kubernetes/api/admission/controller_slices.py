@@ -4,8 +4,6 @@ Cluster DNS can't watch Pods, so it takes the controller's slices as proof that 
 address a reverse name only from them. A Role for one namespace's slices must not be enough to forge that proof.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from moorings_core.kubernetes.api.access.attributes import Attributes, forbidden

@@ -3,8 +3,6 @@
 Source: upstream decodes the result into its structures, or by the schema of a custom resource.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.kinds import Scheme
 from moorings_core.base.scheme.schema import check_types, is_clean, prune
 from moorings_core.kubernetes.apis import rest

@@ -1,7 +1,5 @@
 """Admission plugins DefaultStorageClass and DefaultIngressClass: the class that is marked as default, for objects that name none."""
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers.storage_class import DEFAULT, asks_for_class
 from moorings_core.ports.objects import annotations_of
 

@@ -1,7 +1,5 @@
 """Admission plugin DefaultTolerationSeconds: pods tolerate a node that is not ready or unreachable for five minutes."""
 
-from __future__ import annotations
-
 from .attributes import Attributes
 from .plugin import ClusterView, PluginStep
 

@@ -4,8 +4,6 @@ Firewalls outside of the cluster trust these addresses. A Role can allow a tenan
 to take another tenant's address. They are addresses of nodes, so it takes the permission to patch all Nodes.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from moorings_core.kubernetes.api.access.attributes import Attributes, forbidden

@@ -3,8 +3,6 @@
 The service proxy settles such a conflict in favour of the older Service. Only the API server sees which of them asked first.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from moorings_core.base.addresses import parse_address

@@ -3,8 +3,6 @@
 Source: upstream's plugin LimitRanger.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 
 from moorings_core.base.component_helpers.resource_lists import ZERO, Quantity, ResourceList, parse_resources, total_pod_resources

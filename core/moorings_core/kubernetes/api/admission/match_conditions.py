@@ -3,8 +3,6 @@
 Source: apiserver pkg/admission/plugin/cel and webhook/matchconditions. Import it when there is an expression: the evaluator is large.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -3,8 +3,6 @@
 Source: apiserver pkg/admission/plugin/webhook/predicates and policy/matching.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """NamespaceLifecycle: refuses new objects in missing or terminating namespaces, and the deletion of the built-in namespaces."""
 
-from __future__ import annotations
-
 from moorings_core.client.resources import NAMESPACES
 from moorings_core.kubernetes.api.requests import status_errors
 from moorings_core.ports.objects import Key, status_of

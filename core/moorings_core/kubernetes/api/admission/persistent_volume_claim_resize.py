@@ -1,7 +1,5 @@
 """Admission plugin PersistentVolumeClaimResize: only claims whose class allows it may grow."""
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers.storage_class import class_of
 from moorings_core.base.component_helpers.volume_marks import MOVED_FROM
 from moorings_core.base.values import quantity

@@ -1,7 +1,5 @@
 """Interface of built-in admission plugins: functions, and the writes for which each is called."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 Source: upstream's plugin/pkg/admission/scheduling/podgroupprotection, and dropDisabledFields of pkg/api/pod, which gives no warning.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers.pod_group import PROTECTION
 from moorings_core.base.scheme.disabled_fields import parents_of, remove_path
 from moorings_core.ports.feature_gates import GENERIC_WORKLOAD

@@ -1,7 +1,5 @@
 """Admission plugins NodeDeclaredFeatureValidator and PodResizeValidator: what the node of a running pod can change."""
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers.node_features import missing_features, required_for_update
 from moorings_core.base.component_helpers.resource_lists import ZERO, parse_resources, total_pod_resources
 from moorings_core.base.values.quantity import to_int, to_milli

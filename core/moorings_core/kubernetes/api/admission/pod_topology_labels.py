@@ -1,7 +1,5 @@
 """Admission plugin PodTopologyLabels: pods get the zone and region of their node as labels."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.ports.objects import Key, Object, labels_of

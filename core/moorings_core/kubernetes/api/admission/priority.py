@@ -1,7 +1,5 @@
 """Priority: resolves the priority class of a pod or a PodGroup, and allows one global default class at most."""
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Key, Object, name_of
 
 from .attributes import Attributes

@@ -1,7 +1,5 @@
 """The `request` of an AdmissionReview, which is also the CEL variable `request`."""
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Object, Resource
 
 from .attributes import Attributes

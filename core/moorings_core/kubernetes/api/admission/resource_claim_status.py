@@ -3,8 +3,6 @@
 Source: AuthorizedForBinding and AuthorizedForDeviceStatus of upstream's pkg/registry/resource/utils.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 

@@ -5,8 +5,6 @@ Concurrent writes of one namespace go through one queue and share commits.
 Source: upstream's plugin ResourceQuota (it reserves before the write, and loses the reservation when the write fails).
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Admission plugin RuntimeClass: the overhead and the scheduling constraints of a pod's RuntimeClass."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.base.values import quantity

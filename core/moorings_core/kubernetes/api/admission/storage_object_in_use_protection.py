@@ -1,7 +1,5 @@
 """Admission plugin StorageObjectInUseProtection: finalizers that protect volumes, claims and classes in use."""
 
-from __future__ import annotations
-
 from .attributes import Attributes
 from .plugin import ClusterView, PluginStep
 

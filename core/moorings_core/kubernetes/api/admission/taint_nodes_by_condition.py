@@ -1,7 +1,5 @@
 """Admission plugin TaintNodesByCondition: new nodes are not ready."""
 
-from __future__ import annotations
-
 from .attributes import Attributes
 from .plugin import ClusterView, PluginStep
 

@@ -3,8 +3,6 @@
 Source: the Begin hooks of apiserver's registry.Store (BeginCreate, BeginUpdate, AfterDelete).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Protocol
 

@@ -4,8 +4,6 @@ That an IPAddress is created (its name is the address) is what makes an address 
 Source: upstream's registry/core/service/ipallocator.
 """
 
-from __future__ import annotations
-
 import functools
 import ipaddress
 import random

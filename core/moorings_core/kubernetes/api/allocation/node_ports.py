@@ -5,8 +5,6 @@ no kind of the API shows them. Upstream has one bitmap for all ports, changed by
 here two Services that get different ports do not conflict.
 """
 
-from __future__ import annotations
-
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache, put_record, store_key
 from moorings_core.ports.objects import Key, Object, key_of, name_of
 from moorings_core.ports.store import DeleteRecord, Operation

@@ -4,8 +4,6 @@ Addresses have IPAddress objects (see `cluster_ip_allocator`), node ports have r
 until the cache shows it. Source: upstream's service REST and allocators.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator, Sequence
 

@@ -3,8 +3,6 @@
 Fields and rules: external-snapshotter's API, version 1, which v1beta2 has, too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Brings the definitions of moorings' own kinds up to this release. An old schema would silently prune the new fields."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS

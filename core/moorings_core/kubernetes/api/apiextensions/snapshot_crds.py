@@ -3,8 +3,6 @@
 Upstream has them in no API server; its own definitions stay if a cluster has them. Fields and rules: external-snapshotter's API, version 1.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS

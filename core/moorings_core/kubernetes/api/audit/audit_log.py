@@ -4,8 +4,6 @@ No request waits for the disk. When writes fail, or the thread falls behind by m
 lost, the API goes on, and how many were lost is logged and counted.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import threading

@@ -1,7 +1,5 @@
 """Audit policy: the first matching rule sets a request's level. Source: apiserver pkg/audit/policy/checker.go."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from moorings_core.base.bounded_cache import BoundedCache

@@ -1,7 +1,5 @@
 """Pages of a list at a recent revision, from the watch cache: its objects, with the changes since then undone. No page reads the rest."""
 
-from __future__ import annotations
-
 import heapq
 import itertools
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Lets an object that was just decoded share its parts with a similar one, as replicas do when they are created."""
 
-from __future__ import annotations
-
 from typing import Any
 
 

@@ -3,8 +3,6 @@
 Source: apiserver pkg/server/healthz/healthz.go; the order of the checks is that of kube-apiserver 1.37.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 

@@ -1,7 +1,5 @@
 """Bootstrap configuration: default FlowSchemas and priority levels. Source: apiserver pkg/apis/flowcontrol/bootstrap/default.go."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.ports.objects import Object, Resource

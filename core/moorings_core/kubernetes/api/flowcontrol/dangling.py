@@ -3,8 +3,6 @@
 Every server of a cluster maintains it; the second finds it done. Source: apiserver pkg/util/flowcontrol/apf_controller.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from dataclasses import replace

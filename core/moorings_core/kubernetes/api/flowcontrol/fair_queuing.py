@@ -4,8 +4,6 @@ A flow is dealt a hand of queues and waits in the shortest, so that a flood fill
 The queue whose requests have had the least of the server's time goes next (start-time fair queueing). Source: KEP-1040.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import deque

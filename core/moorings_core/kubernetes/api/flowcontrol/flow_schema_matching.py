@@ -1,7 +1,5 @@
 """Classification of requests: the first matching FlowSchema, and the flow within it. Source: apiserver pkg/util/flowcontrol/rule.go."""
 
-from __future__ import annotations
-
 import zlib
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ writes by the number of watchers to notify, for a while after the write.
 Source: apiserver pkg/util/flowcontrol/request/list_work_estimator.go, mutating_work_estimator.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.kubernetes.api.cache.collection import Collection

@@ -1,7 +1,5 @@
 """JSON syntax errors with the messages of Go's decoder, which clients know. Source: encoding/json scanner.go."""
 
-from __future__ import annotations
-
 import json
 import re
 

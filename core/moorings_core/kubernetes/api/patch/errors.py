@@ -1,7 +1,5 @@
 """Errors of patches."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from moorings_core.ports.errors import MooringsError

@@ -1,7 +1,5 @@
 """JSON patch. Source: RFC 6902, RFC 6901; upstream's limits of operations and of what `copy` adds (evanphx/json-patch patch.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """JSON merge patch. Source: RFC 7386."""
 
-from __future__ import annotations
-
 from typing import Any
 
 

@@ -1,7 +1,5 @@
 """Get and list from the watch cache: consistent by default, paged on a snapshot, at a resourceVersion if one is requested."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Awaitable, Callable, Sequence

@@ -4,8 +4,6 @@ An object that starts to match is ADDED, one that no longer matches is DELETED. 
 backlog passes a bound: the client lists again.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections import deque

@@ -3,8 +3,6 @@
 Source: k8s.io/api core/v1 *Options.
 """
 
-from __future__ import annotations
-
 from urllib.parse import parse_qsl
 
 from moorings_core.base.http.message import Request

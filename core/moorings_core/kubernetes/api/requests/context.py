@@ -1,7 +1,5 @@
 """Request context: the user, the options, the warnings and the audit annotations of a request."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 

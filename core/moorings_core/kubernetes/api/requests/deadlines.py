@@ -1,7 +1,5 @@
 """Request deadlines: the `timeout` parameter of a URL. Source: apiserver pkg/endpoints/filters/request_deadline.go."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable
 from typing import TypeVar

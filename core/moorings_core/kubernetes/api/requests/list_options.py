@@ -1,7 +1,5 @@
 """Validation of ListOptions: which parameters of lists and watches may be combined. Source: apimachinery internalversion/validation."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.base.scheme.field_errors import FieldError, forbidden, not_supported

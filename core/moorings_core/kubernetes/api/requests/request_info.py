@@ -1,7 +1,5 @@
 """RequestInfo: the resource and the verb of a request, parsed from its URL path. Source: apiserver pkg/endpoints/request."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from moorings_core.base.bounded_cache import memoize

@@ -1,7 +1,5 @@
 """API errors (Status reasons and messages) as upstream words them. Source: apimachinery api/errors."""
 
-from __future__ import annotations
-
 from moorings_core.ports.errors import (
     AlreadyExists,
     ApiError,

@@ -3,8 +3,6 @@
 The group has no APIService, so that metrics-server can create its own. Callers try the aggregator first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from moorings_core.base.http.message import Request, Response

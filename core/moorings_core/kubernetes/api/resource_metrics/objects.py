@@ -1,7 +1,5 @@
 """NodeMetrics and PodMetrics. Source: Kubernetes' reference of metrics.k8s.io/v1beta1; metrics-server's pkg/api/pod.go."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 from moorings_core.base.scheme.kinds import Kind

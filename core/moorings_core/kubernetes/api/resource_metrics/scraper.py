@@ -1,7 +1,5 @@
 """Scrapes kubelets when clients ask. Requests share the scrapes, and a node is forgotten a minute after its last one."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Iterable

@@ -5,8 +5,6 @@ without fields below, "." among the fields below where it is one itself. Trees o
 Source: KEP-555; structured-merge-diff's Updater.Update.
 """
 
-from __future__ import annotations
-
 import functools
 import heapq
 from collections.abc import Iterable, Iterator, Mapping

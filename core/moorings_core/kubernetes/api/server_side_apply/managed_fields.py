@@ -3,8 +3,6 @@
 The creator of an object owns all its fields, each updater those that it changes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Structured merge: merges an applied configuration into an object, and removes fields from it. Source: structured-merge-diff, merge."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from typing import Any

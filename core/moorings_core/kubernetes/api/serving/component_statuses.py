@@ -4,8 +4,6 @@ Source: kubernetes pkg/registry/core/componentstatus; upstream asks each compone
 of another one that holds their Lease.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 

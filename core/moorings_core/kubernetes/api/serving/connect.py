@@ -4,8 +4,6 @@ A proxy subresource reaches only the object that it names, as the server has acc
 client wrote into a status. Source: upstream's ResourceLocation of nodes, pods and services, apiserver pkg/util/proxy.
 """
 
-from __future__ import annotations
-
 import ssl
 
 from moorings_core.base.http.message import Request, Response

@@ -1,7 +1,5 @@
 """Early authentication: by the headers of a request, before its body is received, so anonymous clients cannot fill the server's memory."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable
 from dataclasses import replace
 

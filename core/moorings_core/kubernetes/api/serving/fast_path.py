@@ -3,8 +3,6 @@
 Everything else, errors included, gets None here and goes through `handler`.
 """
 
-from __future__ import annotations
-
 import time
 
 from moorings_core.base.http.message import Request, Response

@@ -1,7 +1,5 @@
 """Reviews, which are computed, not stored: SelfSubjectReview, SubjectAccessReview and its kin, TokenReview; and TokenRequest."""
 
-from __future__ import annotations
-
 import datetime
 import time
 

@@ -1,7 +1,5 @@
 """The reverse tunnels that agents have opened to this server and that carry no connection yet."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from contextlib import suppress

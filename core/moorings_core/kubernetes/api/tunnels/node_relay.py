@@ -4,8 +4,6 @@ Upstream's UpgradeAwareHandler and the kubelet's URL layout are the model; the A
 authenticates with its own client certificate.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import ssl

@@ -3,8 +3,6 @@
 A tunnel is a socket pair: one end is the caller's, which may speak TLS on it, the other is joined with a WebSocket to the agent.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Mapping

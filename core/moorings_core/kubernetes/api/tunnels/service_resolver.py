@@ -3,8 +3,6 @@
 If the server has no route to the pod network, connections go through a node's agent (`PodDialer`).
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 import ipaddress

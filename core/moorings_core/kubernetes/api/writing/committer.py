@@ -1,7 +1,5 @@
 """Commits decided writes: stores them with what belongs to them, and waits until they can be read."""
 
-from __future__ import annotations
-
 import contextlib
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Graceful deletion: deletionTimestamp, grace periods, propagation policies and finalizers."""
 
-from __future__ import annotations
-
 import datetime
 
 from moorings_core.kubernetes.apis.strategy import Strategy

@@ -3,8 +3,6 @@
 It gives what the general path gives, and leaves to that whatever is not plainly a renewal by the Lease's only manager.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.rfc3339 import parse_error
 from moorings_core.kubernetes.api.encoding.codec import now
 from moorings_core.kubernetes.api.server_side_apply.managed_fields import UPDATE

@@ -4,8 +4,6 @@ Built-in kinds and custom resources answer the same questions, so that the write
 Source: upstream's strategies in pkg/registry, and apiextensions pkg/registry/customresource/strategy.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, Protocol
 

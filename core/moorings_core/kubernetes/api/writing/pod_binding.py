@@ -3,8 +3,6 @@
 Source: upstream's pod storage, BindingREST.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from moorings_core.base.scheme.field_errors import invalid, not_supported, required

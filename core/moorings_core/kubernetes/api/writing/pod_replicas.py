@@ -5,8 +5,6 @@ such pods differ in their addresses. Built-in admission reads none of these. Pol
 each write is decided by itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.base.scheme.validation.legacy_ips import is_plain_ipv4

@@ -3,8 +3,6 @@
 The new pod then shares the stored one's spec, by which the planner knows. A spec that a client has sent is never the same object.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -4,8 +4,6 @@ The scale shows the manager of the replicas, and a client that applies a scale b
 managedfields.ScaleHandler.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.scheme.custom_resources import served_kinds

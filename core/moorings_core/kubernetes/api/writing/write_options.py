@@ -3,8 +3,6 @@
 Source: apimachinery meta/v1/validation.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 

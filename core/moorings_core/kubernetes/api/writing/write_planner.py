@@ -3,8 +3,6 @@
 Source: upstream's apiserver pkg/registry/rest, create.go, update.go and delete.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -3,8 +3,6 @@
 Sources: upstream's admissionregistration defaults; upstream's pkg/apis/admissionregistration/validation.
 """
 
-from __future__ import annotations
-
 import datetime
 from typing import Any
 

@@ -3,8 +3,6 @@
 Source: upstream's pkg/apis/admissionregistration (defaults, validation).
 """
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Iterable, Sequence
 

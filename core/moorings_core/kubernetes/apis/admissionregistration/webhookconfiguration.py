@@ -4,8 +4,6 @@ Sources: upstream's admissionregistration defaults; upstream's pkg/apis/admissio
 kinds, and admissionregistration's validation/warnings.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from moorings_core.base.scheme.field_errors import FieldError, Path, duplicate, invalid, not_supported, repeats, required

@@ -3,8 +3,6 @@
 Source: upstream's pkg/registry strategies.
 """
 
-from __future__ import annotations
-
 import datetime
 
 from moorings_core.base.scheme.custom_resources import crd_status, crd_strategy

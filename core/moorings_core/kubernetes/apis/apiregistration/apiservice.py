@@ -4,8 +4,6 @@ Sources: pkg/apis/flowcontrol/v1/defaults.go, kube-aggregator apiregistration/v1
 pkg/apis/apiregistration/validation.
 """
 
-from __future__ import annotations
-
 import datetime
 
 from moorings_core.base.scheme.field_errors import FieldError, Path, invalid, required

@@ -3,8 +3,6 @@
 Source: upstream's pkg/registry/apps.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers.annotations import TEMPLATE_GENERATION
 from moorings_core.base.scheme.field_errors import FieldError, Path, invalid, not_supported, required
 from moorings_core.base.scheme.printer_column import AGE, NAME, Column, labels

@@ -3,8 +3,6 @@
 Source: upstream's pkg/registry strategies.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.field_errors import FieldError, Path, forbidden, invalid, not_supported
 from moorings_core.base.scheme.printer_column import AGE, NAME, Column, field_column
 from moorings_core.kubernetes.apis.common_columns import SELECTOR_COLUMN, container_columns, pod_spec_of, ready_replicas

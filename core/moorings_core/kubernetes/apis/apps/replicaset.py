@@ -1,7 +1,5 @@
 """ReplicaSet (apps/v1): how it is defaulted, validated and shown."""
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.field_errors import FieldError
 from moorings_core.kubernetes.apis.common_columns import REPLICA_COLUMNS, SELECTOR_COLUMN
 from moorings_core.kubernetes.apis.core import workload

@@ -3,8 +3,6 @@
 Source: upstream's strategies of certificates.k8s.io.
 """
 
-from __future__ import annotations
-
 import datetime
 import time
 

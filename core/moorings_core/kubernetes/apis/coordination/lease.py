@@ -1,7 +1,5 @@
 """Lease (coordination.k8s.io/v1): how it is defaulted, validated and shown."""
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.field_errors import FieldError, Path, invalid
 from moorings_core.base.scheme.printer_column import AGE, NAME, field_column
 from moorings_core.kubernetes.apis.strategy import Strategy

@@ -4,8 +4,6 @@ Sources: upstream's validateEndpointSubsets and pkg/apis/discovery/validation; u
 messages; upstream's pkg/api/service/warnings.go and the strategies of these kinds.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Iterator
 

@@ -3,8 +3,6 @@
 Source: upstream's pkg/apis/core/validation/events.go.
 """
 
-from __future__ import annotations
-
 import datetime
 
 from moorings_core.base.scheme.field_errors import FieldError, Path, invalid, required

@@ -3,8 +3,6 @@
 Source: upstream's ValidateLimitRange, ValidateResourceQuotaSpec.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from fractions import Fraction
 

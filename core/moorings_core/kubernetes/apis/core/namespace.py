@@ -3,8 +3,6 @@
 Source: upstream's pkg/registry strategies.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.field_errors import FieldError, Path, invalid
 from moorings_core.base.scheme.printer_column import AGE, NAME, field_column
 from moorings_core.base.scheme.validation.formats import qualified

@@ -3,8 +3,6 @@
 Source: upstream's pkg/registry/core.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.field_errors import FieldError, Path
 from moorings_core.base.scheme.printer_column import NAME, Column, labels
 from moorings_core.kubernetes.apis.core.pod.defaults import template

@@ -1,7 +1,5 @@
 """Validation of workloads' status: consistent replica counts. Source: upstream's pkg/apis/apps and core validation."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 Source: upstream's pkg/registry/core.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.field_errors import FieldError, Path, invalid, required
 from moorings_core.base.scheme.printer_column import Column, labels
 from moorings_core.kubernetes.apis.common_columns import REPLICA_COLUMNS

@@ -3,8 +3,6 @@
 Source: upstream's pkg/registry/core.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.field_errors import Path
 from moorings_core.base.scheme.printer_column import AGE, NAME
 from moorings_core.kubernetes.apis.strategy import Strategy

@@ -3,8 +3,6 @@
 Source: upstream's pkg/apis/apps/validation, and the strategies in pkg/registry/apps.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

@@ -3,8 +3,6 @@
 Sources: pkg/apis/flowcontrol/v1/defaults.go, kube-aggregator apiregistration/v1/defaults.go; upstream's pkg/apis/flowcontrol/validation.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Sequence
 

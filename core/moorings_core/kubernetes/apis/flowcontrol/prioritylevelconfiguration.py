@@ -4,8 +4,6 @@ Sources: pkg/apis/flowcontrol/v1/defaults.go, kube-aggregator apiregistration/v1
 and its declarative rules.
 """
 
-from __future__ import annotations
-
 import math
 
 from moorings_core.base.scheme.field_errors import FieldError, Path, duplicate, forbidden, invalid, not_supported, required

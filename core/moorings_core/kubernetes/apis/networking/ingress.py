@@ -4,8 +4,6 @@ Sources: upstream's pkg/apis/networking/validation; upstream's pkg/apis/apps and
 and the strategies of these kinds.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Sequence
 

@@ -3,8 +3,6 @@
 Source: upstream's pkg/apis/networking/validation.
 """
 
-from __future__ import annotations
-
 import datetime
 
 from moorings_core.base.scheme.field_errors import FieldError, Path, forbidden, invalid, not_supported, required, too_long

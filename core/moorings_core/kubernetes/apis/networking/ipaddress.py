@@ -1,7 +1,5 @@
 """IPAddress (networking.k8s.io/v1): how it is defaulted, validated and shown."""
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.field_errors import FieldError, Path, invalid, required
 from moorings_core.base.scheme.printer_column import AGE, NAME, Column
 from moorings_core.base.scheme.validation.declarative import mark_late

@@ -4,8 +4,6 @@ Sources: upstream's pkg/apis/networking/validation, and its declarative rules; u
 of these kinds.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.field_errors import FieldError, Path, forbidden, invalid, not_supported, required
 from moorings_core.base.scheme.printer_column import AGE, NAME, Column, selector
 from moorings_core.base.scheme.validation import legacy_ips

@@ -3,8 +3,6 @@
 Source: upstream's apis/core/validation, in its order and with its messages.
 """
 
-from __future__ import annotations
-
 import ipaddress
 from typing import Any
 

@@ -3,8 +3,6 @@
 Source: upstream's pkg/api/persistentvolume, persistentvolumeclaim, storage and node, and the strategies of these kinds.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.field_errors import FieldError, Path, duplicate, invalid, repeats, required
 from moorings_core.base.scheme.printer_column import AGE, NAME, field_column
 from moorings_core.base.scheme.validation import declarative

@@ -1,7 +1,5 @@
 """PodDisruptionBudget (policy/v1): how it is defaulted, validated and shown."""
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.field_errors import FieldError, Path, invalid, not_supported
 from moorings_core.base.scheme.printer_column import AGE, NAME, Column, field_column
 from moorings_core.base.scheme.validation.conditions import conditions

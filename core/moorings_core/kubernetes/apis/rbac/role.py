@@ -3,8 +3,6 @@
 Source: upstream's pkg/apis/rbac/validation, and its declarative rules.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.field_errors import FieldError, Path, invalid, required
 from moorings_core.base.scheme.printer_column import NAME, UNKNOWN, Column
 from moorings_core.base.scheme.validation.selectors_tolerations import label_selector

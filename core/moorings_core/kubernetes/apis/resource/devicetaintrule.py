@@ -1,7 +1,5 @@
 """DeviceTaintRule (resource.k8s.io/v1): how it is defaulted, validated and shown."""
 
-from __future__ import annotations
-
 import time
 
 from moorings_core.base.scheme.field_errors import FieldError, Path, too_many

@@ -3,8 +3,6 @@
 Sources: pkg/apis/resource/v1/defaults.go; upstream's pkg/apis/resource/validation and types.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.field_errors import FieldError, Path, invalid
 from moorings_core.base.scheme.printer_column import AGE, NAME
 from moorings_core.kubernetes.apis.resource import devices

@@ -3,8 +3,6 @@
 Source: the +k8s tags of k8s.io/api/scheduling/v1beta1. An update is checked only where it changes something.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.scheme.field_errors import FieldError, Path, invalid, required

@@ -1,7 +1,5 @@
 """PodGroup (scheduling.k8s.io/v1beta1): how it is defaulted, validated and shown. Source: upstream's pkg/registry/scheduling/podgroup."""
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers.pod_group import INITIALLY_SCHEDULED, min_count
 from moorings_core.base.scheme.field_errors import FieldError, Path, required
 from moorings_core.base.scheme.printer_column import AGE, NAME, Column, field_column

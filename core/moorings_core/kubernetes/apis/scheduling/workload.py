@@ -3,8 +3,6 @@
 Source: upstream's pkg/registry/scheduling/workload and pkg/apis/scheduling/validation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.scheme.field_errors import FieldError, Path, duplicate, forbidden, invalid, repeats, required

@@ -4,8 +4,6 @@ Sources: upstream's pkg/apis/storage/validation; upstream's pkg/api/persistentvo
 strategies of these kinds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.scheme.field_errors import FieldError, Path, duplicate, invalid, not_supported

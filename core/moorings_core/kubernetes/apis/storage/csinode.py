@@ -3,8 +3,6 @@
 Source: upstream's pkg/apis/storage/validation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.scheme.field_errors import FieldError, Path, duplicate, invalid, repeats, required

@@ -4,8 +4,6 @@ Sources: upstream's pkg/apis/storage/validation; upstream's pkg/api/persistentvo
 strategies of these kinds.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.field_errors import FieldError, Path, invalid
 from moorings_core.base.scheme.validation.formats import named
 from moorings_core.base.scheme.validation.selectors_tolerations import label_selector

@@ -3,8 +3,6 @@
 Source: upstream's pkg/apis/core/validation and pkg/apis/storage/validation.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.field_errors import FieldError, Path, forbidden, required
 from moorings_core.base.scheme.printer_column import AGE, NAME, field_column
 from moorings_core.base.scheme.validation import declarative

@@ -1,7 +1,5 @@
 """StorageVersionMigration (storagemigration.k8s.io/v1): how it is defaulted, validated and shown."""
 
-from __future__ import annotations
-
 from moorings_core.kubernetes.apis.strategy import ALL_METADATA, Strategy
 
 STRATEGY = Strategy(

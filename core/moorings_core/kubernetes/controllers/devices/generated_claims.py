@@ -3,8 +3,6 @@
 Source: upstream's pkg/controller/resourceclaim, syncPod and handleClaim.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.base.component_helpers.pod_claims import claim_names, is_owner

@@ -3,8 +3,6 @@
 Source: upstream's pkg/controller/resourceclaim, syncClaim and reserveFor.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers.pod_claims import consumers, is_allocated, is_owner, used_claims
 from moorings_core.client.resources import PODS, RESOURCE_CLAIMS
 from moorings_core.kubernetes.controllers import pods, writes

@@ -3,8 +3,6 @@
 The time runs from the taint's timeAdded; removing the taint cancels the eviction. Source: upstream's pkg/controller/devicetainteviction.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from datetime import datetime

@@ -3,8 +3,6 @@
 Source: upstream's pkg/controller/devicetainteviction, maybeUpdateRuleStatus; clients may match its reasons and messages.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime
 

@@ -3,8 +3,6 @@
 Source: upstream's pkg/controller/devicetainteviction, claimEvictionTime; resourceclaim.ToleratesTaint.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 from itertools import product

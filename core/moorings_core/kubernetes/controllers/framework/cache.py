@@ -6,8 +6,6 @@ An assumption that the informer does not confirm within ASSUME_SECONDS gives way
 resourceVersions are compared as numbers (one counter for the whole API; KEP-5504 makes that official).
 """
 
-from __future__ import annotations
-
 import threading
 from collections import OrderedDict
 from collections.abc import Callable, Iterator, Mapping, Sequence

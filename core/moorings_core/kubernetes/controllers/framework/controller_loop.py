@@ -5,8 +5,6 @@ it is run again from its start in a worker thread: it is pure. Caches may change
 the change brings the key back into the queue.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """One index of a cache: the objects under each value of an index function, and their summaries."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterator, Mapping
 from itertools import islice

@@ -1,7 +1,5 @@
 """The interface of controllers: work keys, intents, live reads and results between a pure reconcile and the loop that applies them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Turns the changes of one watched collection into work keys: on the event loop, or in the worker thread where that reads too much."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Mapping, Sequence

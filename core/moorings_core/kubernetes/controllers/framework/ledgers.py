@@ -7,8 +7,6 @@ Each read of the view may end a reconcile on the event loop, to start again in t
 what it still has to look at before it reads on.
 """
 
-from __future__ import annotations
-
 import math
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Iterator

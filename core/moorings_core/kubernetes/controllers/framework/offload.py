@@ -1,7 +1,5 @@
 """Which work of controllers leaves the event loop for the worker thread, and how the two share summaries."""
 
-from __future__ import annotations
-
 import threading
 from types import TracebackType
 from typing import Self

@@ -1,7 +1,5 @@
 """Live reads that a pure reconcile asks for, where its caches may be stale or have nothing."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from moorings_core.ports.objects import Resource

@@ -7,8 +7,6 @@ The event loop and the worker thread read the same summaries, each under a lock 
 in a backlog, and so do those of large objects; the next reader takes them in.
 """
 
-from __future__ import annotations
-
 import threading
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping

@@ -1,7 +1,5 @@
 """The work queue of keys: deduplicated, one worker per key, rate-limited retries, fair between namespaces."""
 
-from __future__ import annotations
-
 import asyncio
 import heapq
 from collections import OrderedDict

@@ -1,7 +1,5 @@
 """Reconciliation of one autoscaler: from the target's current scale and metrics to the new scale and the status."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime

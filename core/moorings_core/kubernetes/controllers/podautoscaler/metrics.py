@@ -3,8 +3,6 @@
 Source: upstream's computeReplicasForMetric and its clients of metrics.k8s.io, custom.metrics.k8s.io and external.metrics.k8s.io.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime

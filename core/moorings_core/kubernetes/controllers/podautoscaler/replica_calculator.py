@@ -3,8 +3,6 @@
 Source: upstream's replica_calculator.go: pods without a value count against a change, those that only begin do not count yet.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 The scale is written first, and the status in the reconcile that follows at once, so that it never reports a scale that was refused.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 from functools import partial

@@ -3,8 +3,6 @@
 Source: upstream's normalizeDesiredReplicas and its kin; what is kept is forgotten with the process there, too.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 from dataclasses import dataclass, field

@@ -7,8 +7,6 @@ attached a second time: an event of the pod names the node that has it. All of t
 Source: upstream's attach/detach controller.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 

@@ -4,8 +4,6 @@ Source: upstream's pkg/controller/volume/persistentvolume/pv_controller.go, pkg/
 pkg/controller/volume/expand.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.kubernetes.controllers.framework import PendingEvent

@@ -1,7 +1,5 @@
 """Generic ephemeral volumes: creates a claim for each from its template in the pod, owned by the pod."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 

@@ -4,8 +4,6 @@ The pod is evicted, `attachdetach` then has its volumes detached, and only when 
 that its StatefulSet can replace it. Upstream waits for an administrator's out-of-service taint, as it can't know that the node won't write.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 

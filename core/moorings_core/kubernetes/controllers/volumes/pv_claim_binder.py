@@ -9,8 +9,6 @@ For claims whose class waits for the first consumer the scheduler does the first
 Source: upstream's pkg/controller/volume/persistentvolume (syncClaim, syncVolume).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The PersistentVolume controller: binds claims, by (namespace, name), and volumes, by ("", name)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 

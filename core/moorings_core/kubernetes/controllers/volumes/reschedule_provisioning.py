@@ -5,8 +5,6 @@ making may have begun keeps the finalizer that says so, and the agent that gets 
 Source: sig-storage-lib-external-provisioner, provisionClaimOperation (the selected node is not found: rescheduleProvisioning).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 

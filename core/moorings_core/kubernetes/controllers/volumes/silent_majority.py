@@ -4,8 +4,6 @@ The node controller taints nodes in that case, too: as upstream's, it counts by 
 That is harmless for pods that tolerate the taint for minutes, but a failover would fence healthy databases at once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime
 

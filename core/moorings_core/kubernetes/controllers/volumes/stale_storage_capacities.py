@@ -4,8 +4,6 @@ Agents write them and remove their own; this is for agents, drivers and nodes th
 controller, which leaves that to owner references on the driver's pods.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 

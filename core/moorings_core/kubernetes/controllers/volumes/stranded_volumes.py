@@ -1,7 +1,5 @@
 """Warns about Released volumes whose node was deleted. They are not removed: the node may join again with their data."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """Protection of VolumeAttributesClasses in use: the finalizer stays while a claim or a volume refers to the class."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 

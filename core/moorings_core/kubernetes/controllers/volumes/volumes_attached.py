@@ -4,8 +4,6 @@ Upstream's kubelet mounts only what is listed, so a volume leaves the list when 
 Source: RemoveVolumeFromReportAsAttached in the reconciler of upstream's attach/detach controller.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 from moorings_core.base.component_helpers.csi_names import attachment_name, unique_name

@@ -1,7 +1,5 @@
 """VolumeCapability of CSI, from access modes, volumeMode and mount options of Kubernetes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.protos import csi_pb2 as csi

@@ -1,7 +1,5 @@
 """CSIDriver objects: what is declared of each driver. Source: the kubelet's csiDriverLister, csi_plugin.go."""
 
-from __future__ import annotations
-
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CSI_DRIVERS
 from moorings_core.ports.client import Client

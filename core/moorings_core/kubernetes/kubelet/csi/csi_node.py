@@ -4,8 +4,6 @@ The entry goes with the driver, as the leader for a driver's volumes is chosen a
 affinity of volumes refers to them. Source: kubelet, nodeinfomanager.go (InstallCSIDriver, UninstallCSIDriver).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from moorings_core.base.component_helpers.snapshot_classes import SnapshotSupport, support_annotation

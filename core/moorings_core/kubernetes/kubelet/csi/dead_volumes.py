@@ -3,8 +3,6 @@
 As in a failover, disruption budgets are not asked: such a pod can't work, and would otherwise keep its budget from ever recovering.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 

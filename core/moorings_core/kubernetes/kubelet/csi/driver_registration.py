@@ -4,8 +4,6 @@ One whose socket is removed or refuses connections is taken out of CSINode again
 Source: kubelet plugin registration v1 and csi_plugin.go (DeRegisterPlugin); CSI NodeGetInfo.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import stat

@@ -1,7 +1,5 @@
 """Errors of volumes that cannot be mounted yet."""
 
-from __future__ import annotations
-
 from moorings_core.ports.errors import MooringsError
 
 

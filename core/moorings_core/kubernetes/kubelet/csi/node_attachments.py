@@ -4,8 +4,6 @@ A volume in Node.status.volumesInUse is not taken from the node while the node l
 removed after the last unmount. Source: upstream's attach/detach controller and kubelet.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 

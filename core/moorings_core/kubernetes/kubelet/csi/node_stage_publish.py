@@ -8,8 +8,6 @@ A file vol_data.json beside each target, written before the first RPC and remove
 learns from which volumes it must still take down.
 """
 
-from __future__ import annotations
-
 import asyncio
 import glob
 import hashlib

@@ -3,8 +3,6 @@
 The pod does not wait for that. Source: the kubelet, whose reconciler unmounts devices apart from pods.
 """
 
-from __future__ import annotations
-
 import glob
 import json
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """What the agent records of a volume that a pod uses; vol_data.json beside the target has the same fields."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

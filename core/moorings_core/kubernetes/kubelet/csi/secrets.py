@@ -1,7 +1,5 @@
 """Secrets for calls of CSI drivers, read again for every call."""
 
-from __future__ import annotations
-
 import base64
 
 from moorings_core.client.resources import SECRETS

@@ -3,8 +3,6 @@
 Source: the kubelet, csi_node_updater.go (KEP-4876).
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 

@@ -3,8 +3,6 @@
 All are asked every LOOK_SECONDS; new and abnormal ones sooner. Source: CSI NodeGetVolumeStats, kubelet_volume_stats_*.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Mapping
 from types import MappingProxyType

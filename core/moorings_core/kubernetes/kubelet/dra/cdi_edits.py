@@ -4,8 +4,6 @@ An edit that CRI can't express is an error: no container starts with a part of i
 Source: the Container Device Interface (CDI), specs-go 1.1.0.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import stat

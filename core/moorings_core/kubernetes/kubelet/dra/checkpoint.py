@@ -1,7 +1,5 @@
 """The checkpoint: one file for each claim that drivers may have prepared, replaced atomically. Its functions block."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import asdict, dataclass
 from pathlib import Path

@@ -4,8 +4,6 @@ A pod is in the checkpoint before a driver is called, and leaves it after the dr
 unprepared later. Drivers have to be idempotent. Source: upstream's pkg/kubelet/cm/dra/manager.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Collection, Iterable, Iterator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager

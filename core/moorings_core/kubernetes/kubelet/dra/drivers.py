@@ -4,8 +4,6 @@ Source: upstream's pkg/kubelet/cm/dra/plugin/dra_plugin_manager.go. Upstream als
 driver has the same time to register then as after its own restart.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 Source: upstream's pkg/kubelet/cm/dra/healthinfo.go.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Collection, Sequence
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 Source: upstream's pkg/kubelet/cm/dra/manager.go; kubelet.go (SyncTerminatingPod) for the order at a pod's end.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from pathlib import Path
 

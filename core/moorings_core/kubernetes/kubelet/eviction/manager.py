@@ -1,7 +1,5 @@
 """The eviction manager: sets the node's pressure conditions, reclaims disk, and evicts one pod at a time while a threshold is met."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import Counter

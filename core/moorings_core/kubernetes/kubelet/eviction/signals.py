@@ -3,8 +3,6 @@
 Source: "Node-pressure Eviction" in upstream's documentation; the kernel's cgroup-v1/pids.rst; proc(5), loadavg.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time

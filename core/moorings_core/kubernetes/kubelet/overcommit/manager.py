@@ -1,7 +1,5 @@
 """The over-commit manager: keeps the reservations, says what the node offers, and throttles and evicts reclaimed pods."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Mapping, Sequence

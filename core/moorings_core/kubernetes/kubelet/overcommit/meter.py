@@ -1,7 +1,5 @@
 """Measures what each pod of a node uses, and what the node uses beside its pods."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import defaultdict

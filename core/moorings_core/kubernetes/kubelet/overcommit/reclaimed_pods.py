@@ -1,7 +1,5 @@
 """What a node does with reclaimed pods: which it admits, their limits, and which give way when usage comes back. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from moorings_core.base.component_helpers import reclaimed

@@ -3,8 +3,6 @@
 A reservation starts as the request, decays towards usage plus a margin, and rises at once: the resource reclamation of Borg.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 Source: upstream's pkg/kubelet/kuberuntime/legacy.go, legacyLogSymlink.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Mapping
 from pathlib import Path

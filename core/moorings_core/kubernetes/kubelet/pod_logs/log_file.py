@@ -3,8 +3,6 @@
 Source: CRI log format; upstream's cri-client, pkg/logs.
 """
 
-from __future__ import annotations
-
 import os
 from io import FileIO
 from pathlib import Path

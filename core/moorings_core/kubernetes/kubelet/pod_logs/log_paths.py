@@ -5,8 +5,6 @@ and a pod that may only read /var/log can't write them: a mount below a read-onl
 Source: the kubelet's podLogsDir and ContainerLogsDir; upstream's pkg/kubelet/kuberuntime/helpers.go, BuildContainerLogsDirectory.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

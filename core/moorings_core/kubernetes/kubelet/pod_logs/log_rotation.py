@@ -5,8 +5,6 @@ the links by which collectors find them. Source: upstream's pkg/kubelet/logs/con
 containerLogMaxFiles of the KubeletConfiguration.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import shutil

@@ -6,8 +6,6 @@ one. Output is connected first: containerd joins it to the container a moment af
 answers to input before that is lost. Source: containerd, cri/io/container_io.go (ContainerIO.Attach); containerd issue 12734.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Byte pipes between the runtime's server and clients that speak SPDY/3.1 themselves, plain or tunnelled in WebSocket messages."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable, Coroutine
 from typing import Any

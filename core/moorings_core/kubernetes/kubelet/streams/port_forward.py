@@ -4,8 +4,6 @@ v4.channel.k8s.io: the n-th port asked for has the channels 2n for data and 2n +
 port in two bytes, little-endian. Source: the kubelet's portforward over WebSockets.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from urllib.parse import parse_qsl

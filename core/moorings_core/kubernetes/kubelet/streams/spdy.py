@@ -5,8 +5,6 @@ No window is ever given back: the runtimes' servers have no flow control, and on
 Source: SPDY protocol draft 3.1, with the header compression dictionary of its section 2.6.10.1.
 """
 
-from __future__ import annotations
-
 import struct
 import zlib
 from collections.abc import Iterator, Mapping

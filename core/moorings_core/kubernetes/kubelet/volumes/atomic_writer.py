@@ -3,8 +3,6 @@
 Readers that go through the links see all old files or all new ones. Source: upstream's atomic writer.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import time

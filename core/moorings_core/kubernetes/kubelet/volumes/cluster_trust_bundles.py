@@ -3,8 +3,6 @@
 Source: certificates.k8s.io/v1 ClusterTrustBundle; the kubelet's cluster trust bundle manager.
 """
 
-from __future__ import annotations
-
 import json
 import re
 

@@ -4,8 +4,6 @@ A volume appears with its mode and owner, whenever the agent may end while it ma
 Source: upstream's pkg/volume/emptydir (0777 on disk; tmpfs has its own 01777; calculateEmptyDirMemorySize).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Reads environment files (fileKeyRef) from volumes. Pods control their content: no link can lead out of the volume."""
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Mapping

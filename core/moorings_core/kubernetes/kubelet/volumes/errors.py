@@ -1,7 +1,5 @@
 """Errors of volumes."""
 
-from __future__ import annotations
-
 from moorings_core.ports.errors import MooringsError
 
 

@@ -3,8 +3,6 @@
 Source: upstream's pkg/volume/volume_linux.go.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 from contextlib import suppress

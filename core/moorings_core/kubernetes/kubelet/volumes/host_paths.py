@@ -4,8 +4,6 @@ Source: upstream's pkg/volume/hostpath (checkTypeInternal): directories 0755, fi
 a type is taken as it is; the directory that is missing is made as the runtime would make it.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Image volumes: the content of an image, mounted read-only. Source: KEP-4639."""
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 from pathlib import Path

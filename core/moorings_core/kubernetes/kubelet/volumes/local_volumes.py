@@ -4,8 +4,6 @@ A device gets a file system if there is nothing on it at all; what somebody has 
 Source: upstream's pkg/volume/local and k8s.io/mount-utils, SafeFormatAndMount.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 from pathlib import Path

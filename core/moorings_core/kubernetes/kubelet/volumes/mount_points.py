@@ -3,8 +3,6 @@
 Source: upstream's pkg/volume/util/nested_volumes.go, which makes directories alone; here a file has a file to be mounted on.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Sequence
 from pathlib import Path, PurePosixPath

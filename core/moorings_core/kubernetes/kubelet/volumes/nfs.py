@@ -4,8 +4,6 @@ Source: upstream's pkg/volume/nfs; its fsGroup is left to the server there, too.
 its field's description has it.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from pathlib import Path

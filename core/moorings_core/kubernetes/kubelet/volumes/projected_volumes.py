@@ -1,7 +1,5 @@
 """Files of ConfigMap, Secret, downward API and projected volumes. Pure, except that tokens are requested by a callback."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Callable, Mapping
 

@@ -7,8 +7,6 @@ who may write there may write in them. Source: upstream's subpath mounter (CVE-2
 makeMounts.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Iterator

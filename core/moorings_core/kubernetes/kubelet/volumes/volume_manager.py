@@ -3,8 +3,6 @@
 What is on disk is the truth: starting again is setting up again. A directory that is a mount point is never removed recursively.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time

@@ -4,8 +4,6 @@ Source: assume, bindingCycle and handleBindingCycleError of kube-scheduler's pkg
 of its own; here the writes of many decisions are stored in one commit.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping, Sequence
 

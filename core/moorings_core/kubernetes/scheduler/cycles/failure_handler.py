@@ -3,8 +3,6 @@
 Source: handleSchedulingFailure of kube-scheduler's pkg/scheduler/schedule_one.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 

@@ -1,7 +1,5 @@
 """The writes that one decision needs: those of a batch of decisions are stored in one commit."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

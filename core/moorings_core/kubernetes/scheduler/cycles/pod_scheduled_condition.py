@@ -1,7 +1,5 @@
 """The PodScheduled condition of an unschedulable pod, and its status.nominatedNodeName."""
 
-from __future__ import annotations
-
 import datetime
 
 from moorings_core.ports.objects import Object, status_of

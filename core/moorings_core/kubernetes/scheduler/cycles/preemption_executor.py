@@ -3,8 +3,6 @@
 Source: the Executor of kube-scheduler's pkg/scheduler/framework/preemption (prepareCandidate).
 """
 
-from __future__ import annotations
-
 import datetime
 import time
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The scheduler's events, each in the name of the pod's profile."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """The PodDisruptionBudgets that preemption respects, by namespace and by a label that they require."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Source: kube-scheduler's nominator and RunFilterPluginsWithNominatedPods; unlike there, scores see them, too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TypeVar

@@ -3,8 +3,6 @@
 Source: the Evaluator of kube-scheduler's pkg/scheduler/framework/preemption. `preemption_executor` applies the plans.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from random import Random
 

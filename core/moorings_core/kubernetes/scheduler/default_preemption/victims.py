@@ -4,8 +4,6 @@ All pods of lower priority are removed first; then as many as possible are repri
 more important before the less important. Source: kube-scheduler's DefaultPreemption plugin (SelectVictimsOnNode, MoreImportantVictim).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from operator import sub

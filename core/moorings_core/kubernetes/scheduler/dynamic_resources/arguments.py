@@ -1,7 +1,5 @@
 """The plugin's arguments in a profile. Source: DynamicResourcesArgs of kubescheduler.config.k8s.io/v1, and its defaults."""
 
-from __future__ import annotations
-
 import math
 from typing import NamedTuple
 

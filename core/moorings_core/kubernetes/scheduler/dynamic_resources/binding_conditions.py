@@ -3,8 +3,6 @@
 Source: isClaimReadyForBinding and isClaimTimeout of kube-scheduler's plugin.
 """
 
-from __future__ import annotations
-
 import datetime
 import json
 import math

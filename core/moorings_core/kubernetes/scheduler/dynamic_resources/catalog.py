@@ -3,8 +3,6 @@
 A change is only noted; slices are parsed when a pod with claims needs them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 Source: claimTracker of kube-scheduler's plugins/dynamicresources/dra_manager.go.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field

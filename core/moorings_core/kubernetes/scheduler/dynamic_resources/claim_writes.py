@@ -3,8 +3,6 @@
 Source: bindClaim, Unreserve and PostFilter of kube-scheduler's plugin.
 """
 
-from __future__ import annotations
-
 from moorings_core.client.resources import RESOURCE_CLAIMS
 from moorings_core.ports.client import Delete, Patch, PatchType, Write
 from moorings_core.ports.objects import Object, finalizers_of, key_of, name_of, namespace_of, uid_of

@@ -1,7 +1,5 @@
 """What one pod needs of a node: the allocations that its claims have, and devices for those that have none."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Source: kube-scheduler's plugins/dynamicresources/extendeddynamicresources.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Whether a pod can use the ResourceClaims that it names. Pure. Source: PreFilter of kube-scheduler's plugin."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container
 
 from moorings_core.base.component_helpers.pod_claims import claim_names, consumers, is_owner, is_reserved_for

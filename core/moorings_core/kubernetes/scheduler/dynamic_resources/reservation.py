@@ -4,8 +4,6 @@ A claim gets the finalizer, then its allocation together with the pod as its con
 from which the next one goes on. Source: Reserve, PreBind and Unreserve of kube-scheduler's plugin.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """A shape: what the unallocated claims of a pod ask for, whatever their names. It remembers the allocator's last answers. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from enum import IntEnum
 from typing import NamedTuple

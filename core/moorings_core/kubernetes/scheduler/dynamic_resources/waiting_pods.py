@@ -3,8 +3,6 @@
 Source: EventsToRegister and the queueing hints of kube-scheduler's plugin.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from moorings_core.kubernetes.scheduler.framework import Handle

@@ -4,8 +4,6 @@ members have a node and are ready for theirs. Members beyond these, and pods of 
 Source: KEP-4671, as kube-scheduler's pkg/scheduler/schedule_one_podgroup.go has it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Sequence

@@ -1,7 +1,5 @@
 """What follows when a gang can't be bound now: it gives back what it holds, its pods are parked, and it preempts if that makes it fit."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from itertools import groupby

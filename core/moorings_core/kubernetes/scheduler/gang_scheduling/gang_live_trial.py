@@ -1,7 +1,5 @@
 """A gang's trial in the live scheduler: it shares the event loop, asks extenders, and knows the PodGroups of victims."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.time_slice import TimeSlice

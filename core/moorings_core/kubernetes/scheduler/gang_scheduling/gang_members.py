@@ -1,7 +1,5 @@
 """The pods of each PodGroup, by how far they are. All of it follows from the API's objects, so a restart loses nothing."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass, field
 from typing import Literal

@@ -1,7 +1,5 @@
 """Says why a gang waits: in the conditions and events of its pods, and in the condition of its PodGroup."""
 
-from __future__ import annotations
-
 import asyncio
 import datetime
 

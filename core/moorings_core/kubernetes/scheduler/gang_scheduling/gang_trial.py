@@ -5,8 +5,6 @@ Source: kube-scheduler's pkg/scheduler/schedule_one_podgroup.go. As there the pl
 pods that differ from each other.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace

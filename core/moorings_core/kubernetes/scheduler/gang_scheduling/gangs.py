@@ -1,7 +1,5 @@
 """The parts of gang scheduling, put together for a live scheduler."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection
 

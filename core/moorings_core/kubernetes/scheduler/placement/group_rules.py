@@ -4,8 +4,6 @@ They decide as `schedule_one`, `topology_spread`, `inter_pod_affinity` and `node
 untolerated PreferNoSchedule taints, the weight of its preferred affinity, a part for each DomainTally, and 0 or 1 for each image.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 

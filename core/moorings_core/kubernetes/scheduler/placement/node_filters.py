@@ -3,8 +3,6 @@
 Reasons in upstream's words. Source: kube-scheduler's NodeUnschedulable, NodeName, TaintToleration, NodeAffinity and NodeDeclaredFeatures.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers.node_affinity import is_selected, matches_term
 from moorings_core.base.component_helpers.node_features import missing_features
 from moorings_core.ports.objects import Object, name_of

@@ -1,7 +1,5 @@
 """The profiles of a scheduler without a KubeSchedulerConfiguration."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from .packing import PACKING

@@ -3,8 +3,6 @@
 Source: KubeSchedulerProfile, and default_plugins.go and defaults.go of kube-scheduler's pkg/scheduler/apis/config/v1.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 

@@ -4,8 +4,6 @@ Of objects that concern volumes (`SchedulerInformers.of_volumes`), every change 
 Source: kube-scheduler's pkg/scheduler/framework/events.go, and EventsToRegister of its plugins.
 """
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Object, is_deleting, labels_of
 
 from .pod_resources import allocated_resources, finished

@@ -3,8 +3,6 @@
 Source: DefaultSelector and GetPodServices of kube-scheduler's pkg/scheduler/framework/plugins/helper/spread.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 from moorings_core.client.resources import REPLICA_SETS, REPLICATION_CONTROLLERS, STATEFUL_SETS

@@ -1,7 +1,5 @@
 """The scheduler's informers: the caches of everything that it reads from the API, with their indexes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from moorings_core.client.resources import (

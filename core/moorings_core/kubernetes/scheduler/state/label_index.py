@@ -1,7 +1,5 @@
 """An index of what selects pods (Services, affinity terms, spread selectors) by the labels that they require. Pure."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator
 from itertools import islice

@@ -1,7 +1,5 @@
 """Listers: what the scheduler needs of a cache of objects. An Informer is one; a StaticLister is filled by its caller."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Protocol
 

@@ -1,7 +1,5 @@
 """What the scheduler knows of a pod on a node (upstream's PodInfo)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 

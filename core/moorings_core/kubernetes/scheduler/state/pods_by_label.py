@@ -1,7 +1,5 @@
 """The pods on nodes by namespace and by label, so that a new selector is compared with few of them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Iterable
 
 from moorings_core.ports.objects import Key

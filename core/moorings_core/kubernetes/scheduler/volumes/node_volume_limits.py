@@ -4,8 +4,6 @@ A volume counts once however many pods of the node use it; one that is still att
 that has no volume yet counts under the provisioner of its class. Source: kube-scheduler's NodeVolumeLimits plugin.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 The node checks the rest when it admits the pod; it knows nothing of claims then.
 """
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Object, namespace_of
 
 from .volume_binding import Unschedulable, VolumeView, claim_names

@@ -6,8 +6,6 @@ The PersistentVolume controller does the rest, and only then is the pod bound.
 Source: upstream's pkg/scheduler/framework/plugins/volumebinding.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Collection, Container, Mapping, Sequence
 from dataclasses import dataclass

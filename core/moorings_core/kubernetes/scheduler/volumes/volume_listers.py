@@ -1,7 +1,5 @@
 """Volume listers: what the volume filters look up, in the informers' caches and among the pods on nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.kubernetes.scheduler.profiles.profile import Profile

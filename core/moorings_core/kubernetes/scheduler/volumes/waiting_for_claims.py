@@ -4,8 +4,6 @@ After a node was selected, a wait ends when every claim is bound, when one was d
 because it could not provision there.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from moorings_core.base.component_helpers.volume_marks import awaits_data

@@ -1,7 +1,5 @@
 """kwok's CEL functions, and its operators on quantities. Source: kwok's pkg/utils/cel, funcs.go and quantity.go."""
 
-from __future__ import annotations
-
 import math
 import operator
 import time

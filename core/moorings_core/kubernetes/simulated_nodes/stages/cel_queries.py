@@ -1,7 +1,5 @@
 """The CEL expressions of stages, with the object as `self`. Source: kwok's pkg/utils/cel, AsBool, AsInt64 and AsDuration."""
 
-from __future__ import annotations
-
 import re
 from datetime import timedelta
 from itertools import count

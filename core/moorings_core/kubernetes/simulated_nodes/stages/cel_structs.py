@@ -4,8 +4,6 @@ Here a struct is a map in which absent fields are filled in, so has() is rewritt
 Source: kwok's pkg/utils/cel, default.go and resource_list.go; easycel 0.6.0, FindStructFieldType.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from moorings_core.base import cel

@@ -1,7 +1,5 @@
 """The lifecycle of one kind by its stages: of those that select an object, one is drawn by weight."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import accumulate

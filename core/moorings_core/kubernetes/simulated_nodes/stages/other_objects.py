@@ -1,7 +1,5 @@
 """`apply` steps, which write other objects than the stage's own. Source: kwok's pkg/utils/lifecycle/apply.go."""
 
-from __future__ import annotations
-
 from typing import NamedTuple, cast
 from urllib.parse import quote
 

@@ -1,7 +1,5 @@
 """What a stage does: events, finalizers, patches and deletion, in order. Source: kwok's pkg/utils/lifecycle/next.go and finalizers.go."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple, cast

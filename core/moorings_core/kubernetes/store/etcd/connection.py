@@ -1,7 +1,5 @@
 """Connection settings of etcd: endpoints, key prefix, TLS certificates."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path

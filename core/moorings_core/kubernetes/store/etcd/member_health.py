@@ -3,8 +3,6 @@
 A member counts as failed only while another one answers: during an election none does, and there is nowhere else to go.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import Counter

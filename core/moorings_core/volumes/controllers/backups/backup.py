@@ -1,7 +1,5 @@
 """The steps of one VolumeBackup: choose the node, give its agent orders as the capture of its set proceeds, and end with the set."""
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers.storage_class import class_of, is_encrypted_volume
 from moorings_core.base.component_helpers.volume_marks import HOLD, awaits_data
 from moorings_core.base.component_helpers.volume_matching import is_bound_to

@@ -10,8 +10,6 @@
 One snapshot or one group snapshot needs only Cutting and Copying. Each function returns None while there is nothing to write.
 """
 
-from __future__ import annotations
-
 import math
 
 from moorings_core.kubernetes.controllers import timestamps

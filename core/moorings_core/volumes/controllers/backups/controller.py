@@ -1,7 +1,5 @@
 """The controller of VolumeBackups, VolumeRestores and RepositoryRequests, by (namespace, name, kind)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime
 

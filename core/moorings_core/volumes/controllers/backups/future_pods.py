@@ -1,7 +1,5 @@
 """Where the pods of a restored claim could run. Its volume is placed before the scheduler sees them, and often before they exist."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The controller's side of a pause. `volumes.pod_pauses` has the protocol."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from moorings_core.client.resources import PODS, VOLUME_BACKUPS

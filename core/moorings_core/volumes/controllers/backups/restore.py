@@ -1,7 +1,5 @@
 """The steps of a VolumeRestore. Its claim has the final name from the start, and is held until the data is complete."""
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers.volume_marks import HOLD, MOVE, awaits_data, filler_of
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
 from moorings_core.kubernetes.controllers import timestamps, writes

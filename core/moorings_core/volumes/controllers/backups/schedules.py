@@ -1,7 +1,5 @@
 """The BackupSchedule controller: creates a VolumeBackup or a set at each time, one at a time, and notices when none has succeeded."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """The snapshots of a round, and the temporary claims through which they are read."""
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers.volume_marks import move_of
 from moorings_core.base.component_helpers.volume_matching import is_bound_to, size
 from moorings_core.client.resources import (

@@ -1,7 +1,5 @@
 """A task with what the caches have of its repository, claims and mover pod."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

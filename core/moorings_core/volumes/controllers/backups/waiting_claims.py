@@ -3,8 +3,6 @@
 From the first restore on, the claim is held, so that no agent of any release mounts its incomplete volume for a pod.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers.volume_marks import AWAITS_DATA, FILLING, HOLD, awaits_data, filler_of
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PODS, VOLUME_RESTORES
 from moorings_core.kubernetes.controllers.framework import Intent, Result, View

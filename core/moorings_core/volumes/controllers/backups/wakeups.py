@@ -1,7 +1,5 @@
 """The indexes and the queue of backup tasks, and which tasks a changed object wakes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from moorings_core.base.component_helpers.volume_marks import filler_of

@@ -4,8 +4,6 @@ Source: upstream's pkg/registry/core/pod/storage/eviction.go (checkAndDecrement)
 status.disruptedPods after two minutes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from moorings_core.base.scheme.selectors import from_label_selector

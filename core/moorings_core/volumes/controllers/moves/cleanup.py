@@ -1,7 +1,5 @@
 """Clean-up of a move: after the switch, and of one that has failed or was deleted before it. Each function returns the next writes."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from moorings_core.base.component_helpers.volume_marks import FORMER, INCOMING, OUTGOING, ROLE, role_of

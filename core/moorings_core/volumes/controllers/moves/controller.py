@@ -1,7 +1,5 @@
 """The VolumeMove controller: leads each move through its phases, by (namespace, name)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """Former volumes of moved claims: those that were to be kept for a time are forgotten after it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 

@@ -4,8 +4,6 @@ A pod can't start while any of its claims is held. So it is enough that all clai
 on each move switches or fails on its own. The safety of the data never depends on the group.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from moorings_core.client.resources import VOLUME_MOVES

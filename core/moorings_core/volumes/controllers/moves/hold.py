@@ -1,7 +1,5 @@
 """The phases Copying and Holding of a move: when its pods may be stopped, and when they go on with the old volume after all."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.component_helpers.pod_references import claims

@@ -1,7 +1,5 @@
 """The objects that a move makes in the claim's namespace: claims for the new volume and a snapshot, and mover pods."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Placement of a move: the node that reads the old volume, and the one on which the new volume is made and written."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Preflight of a move: whether it can succeed, said before anything is touched. The command line and the controller share it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 It is restored into a claim of the move. Whatever goes wrong with it, the move reads the live volume instead.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers.snapshot_classes import is_generated
 from moorings_core.base.component_helpers.storage_class import restoring_class
 from moorings_core.base.component_helpers.volume_marks import move_of

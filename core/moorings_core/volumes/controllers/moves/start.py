@@ -1,7 +1,5 @@
 """The phases Pending and Provisioning of a move."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from moorings_core.base.component_helpers.storage_class import class_of

@@ -1,7 +1,5 @@
 """A move with what the caches have of its claim, volumes and pods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime

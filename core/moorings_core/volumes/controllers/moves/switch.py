@@ -1,7 +1,5 @@
 """The phase Switching of a move: both volumes are retained and name the claim, then one write to the claim chooses the new one."""
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers.volume_marks import HOLD, INCOMING, MOVED_FROM, OUTGOING, ROLE, role_of
 from moorings_core.base.component_helpers.volume_nodes import reaches
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES

@@ -5,8 +5,6 @@ which is written once all backups are known to be of one instant. Notes are snap
 Anyone with the password can write tags, so they are checked when they are read.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from datetime import UTC, datetime

@@ -3,8 +3,6 @@
 Source: restic's doc/077_troubleshooting.rst, and cmd/restic/cmd_check.go and cmd_repair_snapshots.go for their output.
 """
 
-from __future__ import annotations
-
 import os
 import re
 

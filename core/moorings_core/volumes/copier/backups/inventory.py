@@ -1,7 +1,5 @@
 """What the snapshots of a repository amount to: backups, sets, and leftovers. `catalog` describes the format. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """What the agent asks of the copier, and how a job fails."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from moorings_core.volumes.copier.errors import CopyFailed

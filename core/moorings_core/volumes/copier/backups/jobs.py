@@ -1,7 +1,5 @@
 """The jobs of the copier. Each returns fields of status.mover, and can be repeated after an interruption."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from moorings_core.ports.objects import Object

@@ -4,8 +4,6 @@ Source: restic's doc/075_scripting.rst (exit codes, JSON messages) and internal/
 15 minutes and reports each attempt on stderr.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

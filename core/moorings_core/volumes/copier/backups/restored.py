@@ -1,7 +1,5 @@
 """The new volume of a restore: writing a block device, and the work on a file system before and after restic."""
 
-from __future__ import annotations
-
 import errno
 import os
 import re

@@ -3,8 +3,6 @@
 The periods work as in restic's internal/restic/snapshot_policy.go, ApplyPolicy, which can't be used because it knows no sets.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from datetime import datetime

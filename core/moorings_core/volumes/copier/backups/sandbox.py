@@ -4,8 +4,6 @@ Users control the content of volumes and repositories, so a symbolic link or a c
 It also finds no credentials and no programs there. Source: mount_namespaces(7), setpriv(1), unshare(1).
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import socket

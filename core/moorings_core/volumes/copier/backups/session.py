@@ -1,7 +1,5 @@
 """An open repository: its sandbox, its identity, its list of backups and its locks. Source: restic's doc/design.rst, "Locks"."""
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """The job that stores a volume: in one round, or in a draft while its pods run and a last round while they are paused."""
 
-from __future__ import annotations
-
 import os
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Jobs on a repository as a whole: sealing a set, retention, deletion, verification and listing."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 

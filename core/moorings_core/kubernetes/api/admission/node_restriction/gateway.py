@@ -3,8 +3,6 @@
 Labels at registration are the choice of whoever joins the node, and a node can't delete itself to register again.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import suppress

@@ -3,8 +3,6 @@
 Other nodes route packets by these objects, so a node may write only about itself. Upstream's kubelet writes none of them.
 """
 
-from __future__ import annotations
-
 import functools
 import ipaddress
 from collections.abc import Iterable, Mapping

@@ -5,8 +5,6 @@ Parts of the node that share the agent's credentials write more than upstream's 
 check here or in an extension; what an administrator grants to nodes beyond that is not checked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial

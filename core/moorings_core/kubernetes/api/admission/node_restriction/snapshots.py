@@ -5,8 +5,6 @@ match its VolumeSnapshot, the claim of that, and the VolumeSnapshotClass. The sa
 Source: external-snapshotter's API v1, and its common controller, createSnapshotContent.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from moorings_core.base.component_helpers import csi_secrets

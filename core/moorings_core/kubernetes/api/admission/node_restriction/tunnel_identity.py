@@ -4,8 +4,6 @@ Peers give a key or an address that two Nodes name to the live one, then to the 
 one off by its key, or receive what pods send to its address. Upstream has no such check, so it only protects Nodes that have a key.
 """
 
-from __future__ import annotations
-
 from moorings_core.kubernetes.api.access.attributes import quoted
 from moorings_core.kubernetes.api.access.node_view import NodeView, internal_ips, wireguard_key
 from moorings_core.ports.objects import Object, name_of, status_of

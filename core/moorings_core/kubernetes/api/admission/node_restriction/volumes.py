@@ -6,8 +6,6 @@ to match its claim and its StorageClass: a PersistentVolume decides which Secret
 mount. Source: CSI, CreateVolume (a volume's id is that of no other volume of the plugin); external-provisioner, controller.go.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers import csi_secrets
 from moorings_core.base.component_helpers.csi_names import CAPACITY_DRIVER
 from moorings_core.base.component_helpers.storage_class import MADE_WITH, class_of

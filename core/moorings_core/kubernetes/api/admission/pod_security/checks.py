@@ -1,7 +1,5 @@
 """The checks of each level by version, and their evaluation for a pod."""
 
-from __future__ import annotations
-
 import functools
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Formatting of messages: quoted lists and plurals."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 

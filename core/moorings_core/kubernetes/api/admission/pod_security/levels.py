@@ -1,7 +1,5 @@
 """Levels and versions of a namespace's pod-security.kubernetes.io labels."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, replace

@@ -2,8 +2,6 @@
 namespace's level changes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from moorings_core.base.scheme.validation import to_invalid

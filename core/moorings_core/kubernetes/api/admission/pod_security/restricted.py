@@ -1,7 +1,5 @@
 """Pod Security Standards, level restricted: the checks beyond baseline."""
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Object
 
 from .baseline import Check, Finding, all_containers, security

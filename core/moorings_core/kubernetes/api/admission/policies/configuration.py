@@ -1,7 +1,5 @@
 """Admission policies with their bindings, read from the cache again when one changes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

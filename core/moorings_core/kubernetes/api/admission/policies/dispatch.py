@@ -1,7 +1,5 @@
 """Dispatcher of admission policies: which policies apply to a write, with which parameters, and in what order."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from moorings_core.base.scheme.kinds import Kind, Scheme

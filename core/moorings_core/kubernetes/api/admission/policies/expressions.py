@@ -1,7 +1,5 @@
 """Compiled CEL expressions of admission policies, and their evaluation for one write and one parameter."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field

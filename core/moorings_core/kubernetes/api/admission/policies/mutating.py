@@ -1,7 +1,5 @@
 """Evaluation of mutating admission policies. Source: apiserver policy/mutating."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 

@@ -3,8 +3,6 @@
 Source: kubernetes pkg/apis/core/types.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Printer columns of HorizontalPodAutoscalers."""
 
-from __future__ import annotations
-
 import datetime
 
 from moorings_core.base.scheme.printer_column import AGE, NAME, NONE, UNKNOWN, UNSET, Column, field_column

@@ -3,8 +3,6 @@
 Source: upstream's pkg/registry strategies.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.conversion.autoscalers import DEFAULT_UTILIZATION, METRICS
 from moorings_core.kubernetes.apis.autoscaling.horizontalpodautoscaler.columns import AUTOSCALER
 from moorings_core.kubernetes.apis.autoscaling.horizontalpodautoscaler.validation import validate, validate_status_update

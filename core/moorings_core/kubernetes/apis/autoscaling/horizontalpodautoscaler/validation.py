@@ -3,8 +3,6 @@
 Source: upstream's pkg/apis/autoscaling/validation, and its declarative rules.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from moorings_core.base.scheme.conversion.autoscalers import FIRST, to_second

@@ -1,7 +1,5 @@
 """Validation of a CronJob's schedule and time zone."""
 
-from __future__ import annotations
-
 import zoneinfo
 from pathlib import Path as Directory
 

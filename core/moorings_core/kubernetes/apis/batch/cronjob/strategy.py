@@ -3,8 +3,6 @@
 Source: the strategies of these kinds in upstream's pkg/registry, and pkg/api/job/warnings.go.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.printer_column import AGE, NAME, Column, field_column, format_age, selector
 from moorings_core.kubernetes.apis.batch.cronjob.validation import validate
 from moorings_core.kubernetes.apis.batch.job.defaults import set_failure_policy_defaults

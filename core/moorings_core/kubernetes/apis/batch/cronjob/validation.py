@@ -3,8 +3,6 @@
 Source: upstream's pkg/apis/batch/validation, in its order.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.field_errors import FieldError, Path, invalid, not_supported, required
 from moorings_core.kubernetes.apis.batch.cronjob import schedule_validation
 from moorings_core.kubernetes.apis.batch.job.validation import job_spec

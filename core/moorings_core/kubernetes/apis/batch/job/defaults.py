@@ -1,7 +1,5 @@
 """Defaults of Jobs."""
 
-from __future__ import annotations
-
 from moorings_core.kubernetes.apis.core.pod.defaults import template
 from moorings_core.ports.objects import Object
 

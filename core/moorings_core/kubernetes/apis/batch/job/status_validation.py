@@ -4,8 +4,6 @@ Only what a write changes is held against them. Source: upstream's pkg/apis/batc
 ValidateJobStatusUpdate), pkg/registry/batch/job (getStatusValidationOptions).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 

@@ -3,8 +3,6 @@
 Source: the strategies of these kinds in upstream's pkg/registry, and pkg/api/job/warnings.go.
 """
 
-from __future__ import annotations
-
 import datetime
 
 from moorings_core.base.scheme.printer_column import AGE, NAME, Column, format_age, human_duration, parse_time

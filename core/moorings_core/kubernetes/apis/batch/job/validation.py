@@ -3,8 +3,6 @@
 Source: upstream's pkg/apis/batch/validation, in its order.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Sequence
 

@@ -3,8 +3,6 @@
 Source: upstream's pkg/api/persistentvolume, persistentvolumeclaim, storage and node, and the strategies of these kinds.
 """
 
-from __future__ import annotations
-
 import datetime
 import time
 

@@ -3,8 +3,6 @@
 Source: upstream's pkg/apis/core/validation and pkg/apis/storage/validation.
 """
 
-from __future__ import annotations
-
 import math
 import posixpath
 

@@ -3,8 +3,6 @@
 Source: upstream's pkg/api/persistentvolumeclaim (KEP 1495).
 """
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Object, spec_of
 
 OLD = "dataSource"

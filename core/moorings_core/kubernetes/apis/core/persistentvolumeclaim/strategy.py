@@ -3,8 +3,6 @@
 Source: upstream's pkg/api/persistentvolume, persistentvolumeclaim, storage and node, and the strategies of these kinds.
 """
 
-from __future__ import annotations
-
 import datetime
 
 from moorings_core.base.component_helpers.storage_class import class_of

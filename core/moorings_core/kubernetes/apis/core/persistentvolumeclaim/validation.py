@@ -3,8 +3,6 @@
 Source: upstream's pkg/apis/core/validation and pkg/apis/storage/validation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.component_helpers.volume_marks import is_switched

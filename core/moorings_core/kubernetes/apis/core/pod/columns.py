@@ -1,7 +1,5 @@
 """Printer columns of pods; STATUS is the phase, or the reason why the pod is not running."""
 
-from __future__ import annotations
-
 import datetime
 
 from moorings_core.base.component_helpers.conditions import is_ready

@@ -1,7 +1,5 @@
 """Defaults of pods and pod templates."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorings_core.kubernetes.apis.core.pod import disabled_fields

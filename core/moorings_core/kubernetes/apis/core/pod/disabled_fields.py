@@ -3,8 +3,6 @@
 Source: pkg/features of Kubernetes 1.37, and what the registries' strategies drop for features that are off.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from moorings_core.base.scheme.disabled_fields import remove_path

@@ -1,7 +1,5 @@
 """Default imagePullPolicy, by the tag of an image reference. Source: distribution/reference, ParseNormalizedNamed."""
 
-from __future__ import annotations
-
 import re
 
 MAX_NAME_LENGTH = 255

@@ -1,7 +1,5 @@
 """Defaults of pod-level resources: from the containers' and from each other. Source: upstream's DefaultPodLevelResources."""
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers.resource_lists import (
     POD_LEVEL,
     ZERO,

@@ -1,7 +1,5 @@
 """Creation strategy of pods: what the server fills in after admission. Source: upstream's podStrategy.PrepareForCreate."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from moorings_core.base.component_helpers.security_profiles import fill_app_armor

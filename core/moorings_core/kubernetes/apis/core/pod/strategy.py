@@ -3,8 +3,6 @@
 Source: upstream's pkg/registry strategies.
 """
 
-from __future__ import annotations
-
 import time
 
 from moorings_core.base.component_helpers.qos import qos_class

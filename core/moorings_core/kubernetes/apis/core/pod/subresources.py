@@ -3,8 +3,6 @@
 Source: upstream's pod strategies (podResizeStrategy, podEphemeralContainersStrategy) and ValidatePodResize.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from moorings_core.base.component_helpers.qos import qos_class

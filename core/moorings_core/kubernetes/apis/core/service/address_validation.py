@@ -3,8 +3,6 @@
 Source: upstream's apis/core/validation (ValidateServiceClusterIPsRelatedFields and its neighbours).
 """
 
-from __future__ import annotations
-
 from moorings_core.base.addresses import family_of, is_ip
 from moorings_core.base.scheme.field_errors import FieldError, Path, duplicate, invalid, not_supported, repeats, required
 from moorings_core.base.scheme.validation import legacy_ips

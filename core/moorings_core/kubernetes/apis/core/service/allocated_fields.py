@@ -3,8 +3,6 @@
 Functions change the object they are given, which the caller owns. Source: upstream's registry/core/service (storage, strategy).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.addresses import family_of

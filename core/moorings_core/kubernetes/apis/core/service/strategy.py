@@ -1,7 +1,5 @@
 """Service (v1): how it is defaulted, validated and shown."""
 
-from __future__ import annotations
-
 import datetime
 
 from moorings_core.base.scheme.printer_column import AGE, NAME, NONE, Column, field_column, labels

@@ -3,8 +3,6 @@
 Source: upstream's apis/core/validation, in its order and with its messages.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.addresses import is_ip

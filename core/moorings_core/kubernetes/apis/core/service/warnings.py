@@ -3,8 +3,6 @@
 Sources: upstream's pkg/api/service/warnings.go and the strategies of these kinds; the status strategies in upstream's pkg/registry.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.field_errors import Path
 from moorings_core.base.scheme.warnings.addresses import address, cidr
 from moorings_core.ports.objects import Object, annotations_of, status_of

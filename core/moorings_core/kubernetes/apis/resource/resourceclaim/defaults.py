@@ -1,7 +1,5 @@
 """Defaults of ResourceClaims. Source: upstream's pkg/apis/resource/v1/defaults.go."""
 
-from __future__ import annotations
-
 from moorings_core.ports.objects import Object, spec_of
 
 

@@ -3,8 +3,6 @@
 Source: upstream's pkg/apis/resource/validation and what it declares on the types.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import re
 from collections.abc import Sequence

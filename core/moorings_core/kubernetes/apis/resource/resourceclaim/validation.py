@@ -3,8 +3,6 @@
 Source: upstream's pkg/apis/resource/validation and types.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.scheme.field_errors import FieldError, Path, invalid, not_supported, required

@@ -3,8 +3,6 @@
 Source: upstream's pkg/registry/resource.
 """
 
-from __future__ import annotations
-
 import time
 
 from moorings_core.base.scheme.printer_column import AGE, NAME, field_column

@@ -3,8 +3,6 @@
 Source: upstream's pkg/apis/resource/validation and types.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable, Sequence

@@ -3,8 +3,6 @@
 Source: k8s.io/dynamic-resource-allocation/structured, allocateDevice.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Mapping
 from typing import NamedTuple

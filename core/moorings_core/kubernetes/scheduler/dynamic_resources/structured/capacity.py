@@ -3,8 +3,6 @@
 Source: k8s.io/dynamic-resource-allocation/structured, consumable_capacity.go.
 """
 
-from __future__ import annotations
-
 import functools
 import math
 from collections.abc import Mapping

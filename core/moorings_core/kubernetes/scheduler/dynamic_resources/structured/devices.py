@@ -1,7 +1,5 @@
 """One device of a ResourceSlice, with the taints that DeviceTaintRules add. Source: resource.k8s.io/v1 Device."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Sequence
 from typing import NamedTuple
 

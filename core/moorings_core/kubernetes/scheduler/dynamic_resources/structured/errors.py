@@ -1,7 +1,5 @@
 """Why an allocation ends without an answer."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 

@@ -3,8 +3,6 @@
 Source: k8s.io/dynamic-resource-allocation/structured, GatherPools.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 

@@ -3,8 +3,6 @@
 Source: resource.k8s.io/v1 AllocationResult; k8s.io/dynamic-resource-allocation/structured, Allocate and createNodeSelector.
 """
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Sequence
 

@@ -3,8 +3,6 @@
 Source: k8s.io/dynamic-resource-allocation/structured, Allocate and allocateOne.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """The bound on a search. It counts steps, not time, so that a busy machine gives the same answers."""
 
-from __future__ import annotations
-
 from .errors import SearchTooLong
 
 

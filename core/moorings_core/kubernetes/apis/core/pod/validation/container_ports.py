@@ -1,7 +1,5 @@
 """Validation of container ports. Source: upstream's validateContainerPorts and checkHostPortConflicts."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.scheme.field_errors import FieldError, Path, duplicate, invalid, not_supported, required

@@ -1,7 +1,5 @@
 """Validation of environment variables and of downward API field references. Source: upstream's ValidateEnv, ValidateEnvFrom."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.scheme.field_errors import FieldError, Path, invalid, not_supported, required

@@ -1,7 +1,5 @@
 """Validation of pods and pod templates; `pod_spec` validates what both have."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.scheme.field_errors import FieldError, Path, forbidden, invalid

@@ -3,8 +3,6 @@
 Source: upstream's ValidatePodSpecificAnnotations, and the two functions that hold annotations against fields.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from moorings_core.base.component_helpers.security_profiles import APP_ARMOR, SECCOMP, SECCOMP_POD, each

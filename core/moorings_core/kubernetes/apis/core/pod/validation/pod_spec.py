@@ -1,7 +1,5 @@
 """Validation of a PodSpec. Source: upstream's ValidatePodSpec and what it calls, in its order."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """Validation of probes and lifecycle hooks. Source: upstream's validateHandler and its callers."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Any

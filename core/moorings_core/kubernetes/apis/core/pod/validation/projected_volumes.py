@@ -1,7 +1,5 @@
 """Validation of projected, Secret, ConfigMap and downward API volumes. Source: upstream's validateProjectionSources and its neighbours."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from moorings_core.base.scheme.field_errors import FieldError, Path, forbidden, invalid, not_supported, required

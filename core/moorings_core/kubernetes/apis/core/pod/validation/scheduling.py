@@ -3,8 +3,6 @@
 The scheduler relies on them: what is stored has the fields that it reads.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from moorings_core.base.scheme.field_errors import FieldError, Path, duplicate, forbidden, invalid, not_supported, required

@@ -1,7 +1,5 @@
 """Validation of a pod's status, which its node writes. Source: upstream's ValidatePodStatusUpdate."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from moorings_core.base.addresses import family_of

@@ -1,7 +1,5 @@
 """Validation of pod updates: images, a shorter deadline, more tolerations, fewer scheduling gates. Source: upstream's ValidatePodUpdate."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Validation of volume mounts and volume devices. Source: upstream's ValidateVolumeMounts, ValidateVolumeDevices."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.base.scheme.field_errors import FieldError, Path, forbidden, invalid, not_found, not_supported, required

@@ -3,8 +3,6 @@
 Source: upstream's validateWindowsSecurityContextOptions, validateWindowsHostProcessPod, validateLinux and validateWindows.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

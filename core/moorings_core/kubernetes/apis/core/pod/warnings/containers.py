@@ -3,8 +3,6 @@
 Source: upstream's pkg/api/pod/warnings.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from moorings_core.base.component_helpers import security_profiles

@@ -3,8 +3,6 @@
 Source: upstream's pkg/api/pod/warnings.go and pkg/registry/core/pod/strategy.go.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.component_helpers.security_profiles import each as each_container
 from moorings_core.base.scheme.field_errors import Path
 from moorings_core.base.scheme.warnings.addresses import address

@@ -3,8 +3,6 @@
 Source: upstream's pkg/api/pod/warnings.go and pkg/api/node/util.go.
 """
 
-from __future__ import annotations
-
 from moorings_core.base.scheme.field_errors import Path
 from moorings_core.base.scheme.warnings.node_labels import DEPRECATED, expressions
 from moorings_core.base.values import names

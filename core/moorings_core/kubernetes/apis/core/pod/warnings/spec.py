@@ -3,8 +3,6 @@
 Source: upstream's pkg/api/pod/warnings.go, whose order this keeps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from moorings_core.base.component_helpers.security_profiles import SECCOMP_POD, each

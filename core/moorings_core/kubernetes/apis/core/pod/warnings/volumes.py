@@ -3,8 +3,6 @@
 Source: upstream's pkg/api/pod/warnings.go.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator
 from typing import NamedTuple
