@@ -6,6 +6,7 @@
     contracts                       what every backend of a port must do: the author of a backend runs them
     netlab, small_disk              network namespaces with real traffic, a file system that fills up: both need root
 
+The first three are in `api`, `builders` and `waiting`, and `pytest_plugin` provides the fixture.
 Imports core, no backend and no lab; nothing but tests imports it.
 """
 

@@ -4,6 +4,7 @@
 have to know of the VPC. `security_groups`, `target_groups`, `load_balancer_calls`, `routes` and `prefixes` are the types of resources with
 their calls; `client` makes these. Data: Services and Nodes in; calls of EC2 and Elastic Load Balancing out.
 `provisioning` creates a cluster's network and machines, and `permissions` has the IAM policies for all of this.
+Start at `provider`. `disks` and the modules `disk_*` manage EBS volumes, and `backups` keeps scheduled backups in S3.
 """
 
 from __future__ import annotations

@@ -3,6 +3,7 @@
 Pure: what a Service asks for (`annotations`), its load balancer (`load_balancer`, `shared`, `ports`), routes (`routes`) and the order in
 which forwarding rules are replaced (`frontend_plan`). The rest calls the API through `api`, which imports Google's client when needed.
 `provisioning` creates the network and the machines of a cluster; `permissions` has the roles that all of this needs.
+Start at `provider`. `disks` and the modules `disk_*` manage disks, and `backups` keeps scheduled backups in Cloud Storage.
 """
 
 from collections.abc import Mapping

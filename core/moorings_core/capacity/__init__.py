@@ -1,4 +1,4 @@
-"""Capacity planning: `moorings what-if` and `moorings simulate`. Both decide by `scheduler.offline`, in the command's own process.
+"""Capacity planning: `moorings what-if` and `moorings simulate`. Both decide by the offline scheduler, in the command's own process.
 
 what-if: `snapshot` lists a cluster; `manifests`, `dry_run`, `workloads`, `node_changes` and `drain` say what changes; `scenario` applies
 that to a `cluster_copy`; `what_if_report` shows the outcome. Nothing here writes to a cluster.

@@ -1,6 +1,11 @@
-"""Async client of the Kubernetes API with two implementations: in process (`api.local_client`) and over HTTPS (`http`, on `transport`
-and, for lists and watches, `http2_pool`).
+"""The asynchronous client of the Kubernetes API, and what components and commands build on it.
 
-Here too: the resources by name (`resources`), caches that follow a collection (`informer`), leader election, event recording.
-No policy of a component may live here. Data comes from the API; informers hand it on as shared, read-only objects.
+- Requests: `http` implements `ports.client` on `transport`, and on `http2_pool` for lists and watches. `kubeconfig` reads credentials,
+  `resources` names the built-in resources, and `server_failover` moves an agent to another server.
+- Components: `informer` and `shared_informer` cache collections, whose objects are shared and read-only. `keyed_worker` is a work queue.
+  `leader_election` chooses one process, `events` records Events, and `problem_reports` publishes `base.problems` in the API.
+- Changes to a cluster: `drain` empties a node, and `health` checks that what was healthy before a change is healthy again.
+- Diagnosis: `flows` streams network flows from the nodes through the API to readers. `tracing` computes traces from a cluster's objects.
+
+Components in the server's process use `kubernetes.api.local_client` in place of `http`.
 """

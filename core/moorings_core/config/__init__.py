@@ -5,6 +5,9 @@ field, and `cluster_file` is the file's schema. A new cluster's file has to pass
 `parameters`. `typed_text` quotes the text in new input, and `value_checks` finds values that do not mean what they say.
 `backends` looks backends up by entry point; none is imported otherwise. Text comes from a file or from the
 ConfigMap kube-system/moorings of a running cluster; a `ports.cluster.ClusterConfig` goes out.
+
+The parsers accept whatever a cluster may have stored, so stricter rules belong in `value_checks`. Large sections of the file have their own
+modules, `*_section` and `lab_*`. `addons` finds addons, and `installation` reads this host's units for the commands' defaults.
 """
 
 from pathlib import Path

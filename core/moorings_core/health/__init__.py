@@ -1,1 +1,8 @@
-"""What needs attention in a cluster. `moorings cluster status` prints it, and servers export it as metrics."""
+"""Finds what needs attention in a cluster, and tests whether it works and is secure.
+
+`survey` judges a `snapshot` of the cluster's objects, with the rules in `cluster_findings` and the other modules `*_findings`.
+
+- Commands: `cluster_status` runs the survey for `moorings cluster status`. `check` sends real traffic and data, and `cis` checks security.
+- Server: `exporter` publishes the same survey as metrics.
+- Nodes report their own failures, through `base.problems` and `client.problem_reports`.
+"""

@@ -2,6 +2,7 @@
 
 Only frontends stand in its configuration. Rules are entries of maps, and backends are slots to which servers are added, so both change
 through the runtime API; users' text is percent-encoded there. Common rules are served by map lookups (`native_entries`), others by lua/.
+Start at `driver`, which controls the `process` through `runtime_api`. `state` has its `configuration`, `maps`, `slots` and `certificates`.
 """
 
 from collections.abc import Mapping

@@ -1,1 +1,4 @@
-"""A lab's devices, links, addresses and routes, derived from its cluster file. Pure: `networking` builds what is described here."""
+"""A lab's devices, links, addresses and routes, derived from its cluster file. Pure: `networking` builds what is described here.
+
+`derivation` turns the file into the values of `model`. `routing` computes the paths, and `peering` says how nodes announce addresses.
+"""

@@ -1,4 +1,8 @@
-"""The eBPF proxy backend: the node's TCP sockets are connected to endpoints directly (socket load balancing), all else uses nftables."""
+"""The eBPF proxy backend: the node's TCP sockets are connected to endpoints directly (socket load balancing), all else uses nftables.
+
+Start at `proxier`. `compiler` builds the programs, `pinned_programs` keeps them loaded, and `maps` gives them the Services. `short_cut`
+forwards TCP between pods of different nodes past netfilter.
+"""
 
 from collections.abc import Mapping
 from functools import partial

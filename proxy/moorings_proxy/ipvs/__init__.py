@@ -1,4 +1,7 @@
-"""The IPVS proxy backend: the kernel's IP virtual servers choose the endpoints."""
+"""The IPVS proxy backend: the kernel's IP virtual servers choose the endpoints.
+
+Start at `proxier`. `routes` brings packets in, `ruleset` marks them, and each mark selects one of the `virtual_servers`.
+"""
 
 from moorings_core.kernel import ipvs
 from moorings_core.ports.proxy import ProxyError

@@ -5,6 +5,9 @@
     class TestMine(StoreContract):
         backend = "mine"
 
+The contracts are `cloud`, `disks`, `dns`, `network`, `network_pods`, `proxy`, `runtime`, `storage` and `store`. `contract` has what they
+share. The other modules are their parts and their surroundings, such as `proxy_flows` and `proxy_world`.
+
 Imports core, no backend: which one is tested is told by its name. Needs pytest and pytest-asyncio, in any of its modes; what makes
 network namespaces, mounts or containers needs root, and is skipped without it.
 

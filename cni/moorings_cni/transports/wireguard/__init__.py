@@ -1,6 +1,5 @@
 """Transport `wireguard`: encrypts what pods send to other nodes and their pods.
 
-peers: Nodes as WireGuard peers (pure)      peer_plan: the changes that a device needs (pure)      routing: routes and rules
-keys: the node's key      device: keeps its settings      transport: joins them
-rotation: the client's side of a key rotation
+Start at `transport`. `peers`, `peer_plan` and `routing` compute what the link needs, and are pure. `device` keeps its settings, and `keys`
+the node's key. `other_sites` handles peers in other sites, and `rotation` is the command's side of a key rotation.
 """

@@ -4,7 +4,8 @@
     program.evaluate({"self": {"replicas": 1, "most": 3}})    # True
 
 The language itself is Google's C++ implementation (cel-expr-python); `library` adds the functions of Kubernetes, `type_checker` checks an
-expression against an OpenAPI schema. Source: k8s.io/apiserver/pkg/cel; cel.dev.
+expression against an OpenAPI schema, and `cost_estimator` bounds its cost. Start at `program`.
+Source: k8s.io/apiserver/pkg/cel; cel.dev.
 """
 
 from .errors import CelError, CompileError, EvaluationError, OutOfBudget

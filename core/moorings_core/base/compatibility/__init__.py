@@ -1,5 +1,6 @@
 """Keeps programs and backends working that were written for an earlier release: import paths, types, arguments and factories.
 
+`moved_modules` maps old import paths to new ones, `backends` adapts old factories, and `port_shims` adds the old `port_types` to the ports.
 Every process imports this file, so it loads little. The released modules of labs are in `moorings_labs._released`, because they call
 into labs, which core may not import.
 """

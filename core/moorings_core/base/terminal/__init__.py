@@ -1,4 +1,5 @@
-"""What commands show: results on stdout (`output`), progress on stderr (`progress`); and how they end on signals.
+"""What commands show: results on stdout (`output`), progress on stderr (`progress`); and how they end on `signals`.
 
-For the verbs of every package and for `operations`. Servers and agents log instead.
+`plans` describes what a command would change, `plan_output` formats that, and `plan_review` decides whether it is carried out.
+`finding_output` prints the results of checks. This package is for commands; servers and agents log instead.
 """

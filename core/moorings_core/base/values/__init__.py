@@ -1,4 +1,5 @@
 """Scalar values in API objects: quantities, names, the string formats of schemas.
 
-Read as Kubernetes reads them. Pure; nothing here knows a kind.
+There is one module for each type of value, such as `quantity`, `durations`, `names`, `string_formats` and `cron`.
+Values are read as Kubernetes reads them. Pure; nothing here knows a kind.
 """

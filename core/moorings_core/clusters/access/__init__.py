@@ -1,1 +1,4 @@
-"""`moorings access`: kubeconfigs with limited rights, which expire and can be revoked."""
+"""`moorings access`: kubeconfigs with limited rights, which expire and can be revoked.
+
+Start at `grants`. `objects` builds a grant's account and bindings, `guards` refuses unsafe rights, and `kubeconfig_file` is the result.
+"""

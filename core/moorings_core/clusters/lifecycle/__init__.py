@@ -2,9 +2,9 @@
 
 The verbs are `creation`, `upgrade` and `deletion`. Hosts are listed in the file, or are `cloud_machines` that follow from its `pools`.
 Each is reached by `ssh`; `host_facts` reads it, `preflight` judges it, and `host_setup`, `etcd`, `servers` and `nodes` change it
-with shell scripts that end in `moorings install`. A `census` precedes `growth`, which includes the `server_change`; `apply` goes on
-with `shrinking` and `renewal`.
+with shell scripts that end in `moorings install`. A `census` precedes `growth`, which includes the `server_change`; `moorings apply` goes
+on with `shrinking` and `renewal` (see `machines_site`). Clouds are reached through the port `provisioning`.
 
-Nothing on the user's machine is needed to resume: the state is in each host's
-`membership`, in the cloud's labels and in the cluster's `inventory`.
+Nothing on the user's machine is needed to resume: the state is in each host's `membership`, in the cloud's labels and in the cluster's
+`inventory`.
 """

@@ -2,4 +2,5 @@
 
 A restore edits the backup's objects on the user's machine (`rewrite`), so that no controller ever acts on nodes or volumes that are gone.
 It starts the cluster on that store, and then gives each waiting claim its surviving volume or its backup (`volumes`).
+Start at `backup` or `restore`. `sources` finds the backup, `volume_choice` decides for each claim, and `journal` records what is left.
 """

@@ -1,1 +1,4 @@
-"""`moorings cluster report`: one archive with a cluster's logs, status and versions, without its secrets."""
+"""`moorings cluster report`: one archive with a cluster's logs, status and versions, without its secrets.
+
+`collection` fills an `archive` through `from_api` and `from_hosts`. `redaction` removes secrets from objects, and `scrubber` from text.
+"""

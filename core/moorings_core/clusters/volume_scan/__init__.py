@@ -1,1 +1,1 @@
-"""`moorings volume scan`: the volumes that the drivers of this host have, and the PersistentVolumes that adopt them."""
+"""`moorings volume scan`: `scan` asks this host's drivers for their volumes, and `adoption` builds PersistentVolumes for them."""

@@ -1,5 +1,5 @@
 """`moorings check`: real traffic and data through any cluster, by the Kubernetes API alone.
 
-runner reads the cluster (survey), opens a workspace, starts probe pods (probes, pod_exec) and runs the checks at once: pod_network,
-services, dns, policy, exposure, volumes. Each is given a context and returns results. cleanup removes a workspace.
+`runner` reads the cluster (`survey`), opens a `workspace`, starts `probes` and runs the checks concurrently: `pod_network`, `services`,
+`dns`, `policy`, `exposure` and `volumes`. Each is given a `context`. `cleanup` removes the workspace.
 """

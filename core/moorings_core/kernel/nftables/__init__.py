@@ -1,7 +1,7 @@
 """nf_tables: constant rules as text through libnftables, everything that changes often as raw nfnetlink batches.
 
-Here are the wire format (sans-I/O), the socket that commits and dumps, the monitor of foreign changes, the diff of two states and the
-binding of libnftables. No table, chain or rule of any component belongs here: callers bring them.
+`connection` commits a `batch` and dumps the ruleset, in the format of `wire`. `monitor` reports foreign changes, `element_diff` compares
+two states, and `libnftables` binds the library. No table, chain or rule of any component belongs here: callers bring them.
 Data: text or packed keys in, transactions out; dumps and notifications back.
 """
 

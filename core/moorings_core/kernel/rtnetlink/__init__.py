@@ -1,8 +1,8 @@
 """rtnetlink: links, addresses, routes, neighbours and forwarding entries, as own raw messages.
 
-Here are the wire format, the requests, the parsed objects, the socket and the monitor. No policy: callers decide which links, addresses
-and routes there should be. Raw, because a batch of a whole pod costs 1 ms against 24 ms with pyroute2, whose import alone takes 290 ms
-and 20 MB.
+`connection` sends `messages` and reads `objects`, in the format of `wire`. `monitor` reports changes. Callers decide which links, addresses
+and routes there should be. Raw, because a batch of a whole pod costs 1 ms against 24 ms with pyroute2, whose import alone takes 290 ms and
+20 MB.
 Source: rtnetlink(7), linux/rtnetlink.h, linux/if_link.h, linux/neighbour.h.
 """
 

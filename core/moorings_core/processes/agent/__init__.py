@@ -1,5 +1,6 @@
-"""The node agent: one process that runs the kubelet, the pod network and the service proxy of its node.
+"""The node agent: one process that runs the kubelet, the pod network, the service proxy, DNS and the storage drivers of its node.
 
-agent/main.py connects to the API server and starts all components. The network and the proxy are backends, exchanged while the agent
-runs: swaps/network/node.py, swaps/services/node.py. Nothing here knows a backend by name.
+`main` connects to the API server and starts all components. Backends run through swaps/PORT/node.py, so they can be replaced while the
+agent runs. `safeguards` protects pods until the backends start, and `network_readiness` says whether the pod network is ready.
+`housekeeping` runs eviction, image collection and over-commit. `nat_traversal` detects NAT, and then opens `reverse_tunnels`.
 """

@@ -1,1 +1,5 @@
-"""Swaps of the cloud."""
+"""Swaps of the cloud. Both clouds run until every Service has a working new address.
+
+`steps` leads the swap. `server` and `node` run the `components` of both clouds, `marks` records which address belongs to which, and
+`departure` has the old cloud give up its Services.
+"""

@@ -1,1 +1,5 @@
-"""What `moorings volume` and `moorings swap storage` do, all through the API. Moves are planned by `planning.moves`."""
+"""The work of `moorings volume`, all of it through the API.
+
+For moves, start at `verbs`; `following` shows their progress. `backups`, `restores` and `backup_listing` create the tasks that
+`backup_tasks` follows, and `repositories` connects a namespace to a repository.
+"""

@@ -1,5 +1,7 @@
 """A double of Google Compute Engine for tests and labs: `with GceDouble() as double: ...` serves the API at `double.url`.
 
+Start at `double`. A request goes from `server` through `service` to the common `verbs`, and to the module of its collection, such as
+`instances`, `disks` or `networks`. `cloud` holds the project's state, and `faults` makes calls fail.
 Google's discovery document says which methods, fields and values there are, so requests are judged by Google's schema. What the
 resources do is written here after Google's texts and after what clients report, so it proves less: upstream's own programs run against it,
 too (tests/upstream/clouds).

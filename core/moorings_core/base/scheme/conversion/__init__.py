@@ -1,5 +1,6 @@
 """Conversion of built-in kinds that two APIs serve: one storage version, shown in the version that a client requests.
 
+`events` and `autoscalers` convert one kind each, the latter with `metrics` and `behavior`. `normalize` then adjusts the empty fields.
 Events are those of core/v1 and of events.k8s.io/v1, autoscalers those of autoscaling/v1 and v2. Writes are validated in the version that
 the client uses; the strategy of the kind works on the storage version. Pure. Source: upstream's pkg/apis/events/v1 and
 pkg/apis/autoscaling/v1 (conversion.go), and kubeapiserver's storage factory (cohabitating resources).

@@ -1,6 +1,7 @@
 """Validation that all or many kinds share: metadata, string formats, conditions, selectors, resource names.
 
-Every function returns the errors of one value, at its path, with upstream's messages. What single kinds have is in `apis`.
+Every function returns the errors of one value, at its path, with upstream's messages. What single kinds have is in `kubernetes.apis`.
+Start at `metadata`, which applies to every kind, and `formats`. `declarative` has the rules that upstream declares on its types.
 """
 
 from collections.abc import Sequence

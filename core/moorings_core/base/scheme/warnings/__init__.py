@@ -1,1 +1,1 @@
-"""Warnings that several kinds share: about addresses, deprecated node labels, fractional bytes. What single kinds have is in `apis`."""
+"""Warnings that several kinds share, about `addresses` and deprecated `node_labels`. Those of single kinds are in `kubernetes.apis`."""

@@ -1,1 +1,1 @@
-"""Aggregated API servers: APIServices, and the proxy to the servers behind them."""
+"""Aggregated API servers: `aggregation` follows APIServices and forwards requests, with the certificate of `proxy_identity`."""

@@ -1,1 +1,1 @@
-"""Objects in request and response bodies: media types, tables, and the validation of bodies."""
+"""Objects in bodies: `codec` decodes and encodes them, `body_validation` checks requests, and `response_encoding` adapts responses."""

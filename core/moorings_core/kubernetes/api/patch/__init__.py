@@ -1,4 +1,4 @@
-"""The patch languages of the API: RFC 6902 JSON patch, RFC 7386 merge patch, and Kubernetes' strategic merge patch.
+"""The patch languages of the API: `json_patch` (RFC 6902), `merge_patch` (RFC 7386), and Kubernetes' `strategic` merge patch.
 
 Pure functions from a document and a patch to a new document; neither argument is ever changed. Errors are `PatchError`.
 """

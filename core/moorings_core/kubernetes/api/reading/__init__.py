@@ -1,1 +1,1 @@
-"""Get, list and watch, in the version that a client asks for."""
+"""Get and list (`reads`) and watch (`watches`), in the version that a client asks for (`version_conversion`)."""

@@ -1,1 +1,1 @@
-"""What a request asks, and its errors: path, user, options and deadline."""
+"""What a request asks: its resource and verb (`request_info`), its user and options (`context`), and its errors (`status_errors`)."""

@@ -1,1 +1,5 @@
-"""The API over HTTP: the handler, its fast path, and the responses that are streamed or computed."""
+"""The API over HTTP: the handler, its fast path, and the responses that are streamed or computed.
+
+Start at `handler`; `fast_path` answers the GET of one object. `watch_stream`, `connect` and `network_flows` stream their responses, and
+`reviews` and `component_statuses` compute theirs.
+"""

@@ -1,0 +1,1 @@
+"""The API group apps: `deployment`, `replicaset`, `statefulset`, `daemonset` and `controllerrevision`."""

@@ -1,0 +1,1 @@
+"""The API group batch: `job` and `cronjob`."""

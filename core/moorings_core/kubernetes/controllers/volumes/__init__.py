@@ -1,6 +1,7 @@
 """Volume controllers: binding of PersistentVolumes, attach/detach, claims of ephemeral volumes, protection of VolumeAttributesClasses,
 clean-up of selected nodes and storage capacities after nodes or drivers are gone.
 
+`pv_controller_base` and `pv_claim_binder` bind claims, `attachdetach` keeps VolumeAttachments, and `failover` takes pods off lost nodes.
 Volumes are provisioned, attached, resized and deleted by drivers (`csi_sidecars`), never here. Source: upstream's volume controllers.
 """
 

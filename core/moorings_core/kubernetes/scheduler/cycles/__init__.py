@@ -1,1 +1,1 @@
-"""The steps for one pod: the scheduling cycle decides, the binding cycle writes, and the failure handler parks or preempts."""
+"""The steps for one pod: `scheduling_cycle` decides, `binding_cycle` writes, and `failure_handler` parks the pod or preempts others."""

@@ -1,1 +1,1 @@
-"""Scheduling profiles: which plugins are enabled, with which weights and scoring strategies."""
+"""A scheduling `profile` has the enabled plugins, their weights and `scoring_strategies`. `built_in_profiles` has the defaults."""

@@ -1,0 +1,1 @@
+"""The kind StatefulSet: its `strategy` and its `validation`."""

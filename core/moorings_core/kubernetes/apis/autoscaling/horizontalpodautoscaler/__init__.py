@@ -1,0 +1,1 @@
+"""The kind HorizontalPodAutoscaler: its `strategy`, its `validation` and its printed `columns`."""

@@ -1,0 +1,1 @@
+"""The kind CronJob: its `strategy`, with `validation` and `schedule_validation`."""

@@ -1,0 +1,1 @@
+"""The kind Job: its `strategy`, with `defaults`, `validation` and `status_validation`."""

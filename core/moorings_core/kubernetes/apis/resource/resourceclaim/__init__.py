@@ -1,0 +1,1 @@
+"""The kind ResourceClaim: its `strategy`, with `defaults`, `validation` and `status_validation`."""

@@ -1,0 +1,1 @@
+"""The kind ResourceSlice: its `strategy` and its `validation`."""
