@@ -1,7 +1,7 @@
-"""The shape of every backend: `create(context, parameters)`.
+"""Every backend is created by a function `create(context, parameters)`.
 
-An entry point of the group `moorings.PORT` names a module, or any other object, that has this function. `context` is what the place
-offers where the backend runs, `parameters` is what the cluster file says. `config.backends.create` calls it:
+An entry point of the group `moorings.PORT` names a module, or any other object, that has this function. `context` describes where
+the backend runs, and `parameters` come from the cluster file. `config.backends.create` calls it:
 
     port                   context                          what is made
     store                  store.StoreContext               a coroutine that returns a store.Store
@@ -15,46 +15,62 @@ offers where the backend runs, `parameters` is what the cluster file says. `conf
 
 The group `moorings.disks` is for storage backends: its functions have no context, see `disks`.
 
-What a backend can do besides is a function of a Protocol: `Preflight` here, `network.NetworkBackend`, `proxy.StandaloneProxy`.
+Protocols describe a backend's optional functions: `Preflight` here, `network.NetworkBackend`, `proxy.StandaloneProxy`.
 """
 
 from collections.abc import Mapping
 from typing import Any, Protocol, TypeVar, runtime_checkable
 
 EXTERNAL_NAMES = ("external", "none")
-"""The names of the backend that leaves a port to a foreign program"""
+"""The backend names that leave a port to a program outside moorings."""
 ContextT = TypeVar("ContextT", contravariant=True)
 MadeT = TypeVar("MadeT", covariant=True)
 
 
 class Backend(Protocol[ContextT, MadeT]):
-    """What an entry point names."""
+    """The module or object that a backend's entry point names."""
 
     def create(self, context: ContextT, parameters: Mapping[str, Any], /) -> MadeT:
-        """Return what the port asks for. It touches nothing yet, apart from a store, which is open when it is returned."""
+        """Create the backend's implementation of its port.
+
+        This must have no side effects. The exception is a store, which is open when it is returned.
+
+        Args:
+            context: Where the backend runs. Its type depends on the port, as the module's table shows.
+            parameters: The backend's `parameters` in the cluster file.
+        """
 
 
 @runtime_checkable
 class Preflight(Protocol):
-    """A backend that can say before anything is made whether it will work."""
+    """A backend that can check whether it will work before anything is created."""
 
     def check(self, parameters: Mapping[str, Any], /) -> None:
-        """Raise MooringsError where it can't work on this machine with these parameters. Changes nothing; may block."""
+        """Check the machine and the backend's parameters, without changing anything. This may block.
+
+        Raises:
+            MooringsError: The backend can't work on this machine with these parameters.
+        """
 
 
 @runtime_checkable
 class Reconfigurable(Protocol):
-    """A storage driver that can say whether its parameters suit the volumes of the driver that still runs with other ones."""
+    """A storage driver that can check whether it may replace a running instance with other parameters."""
 
     def check_takeover(self) -> None:
-        """Raise MooringsError if they don't. Changes nothing; may block."""
+        """Check the new parameters against the running driver's volumes, without changing anything. This may block.
+
+        Raises:
+            MooringsError: The parameters don't suit those volumes.
+        """
 
 
 class Component(Protocol):
-    """A part of a server or of a node's agent. Crash-only: starting is recovering."""
+    """A long-running part of a server or of a node's agent. It may be killed at any time, so every start is also a recovery."""
 
     async def run(self) -> None:
-        """Serve until cancelled; it may be called again after that.
+        """Serve until cancelled. The method may be called again afterwards.
 
-        Raises when it can't serve at all: that is logged, and it is started again.
+        Raises:
+            Exception: The component can't serve at all. The error is logged, and the component is started again.
         """

@@ -1,4 +1,4 @@
-"""The backup port: where scheduled backups are kept.
+"""The backup port stores the files of scheduled backups.
 
 An entry point of the group `moorings.backup`, named as the scheme of `server.backups.to`, has `create(config) -> BackupTarget`.
 If it also has `create_in_cloud(config, backend, parameters)`, that is called instead, with the cluster's section `cloud`.
@@ -9,7 +9,7 @@ from typing import Protocol
 
 
 class BackupTarget(Protocol):
-    """Files by name, without directories. All calls block, and raise OSError or MooringsError."""
+    """A place that stores files by name, without directories. All calls block, and fail with `OSError` or `MooringsError`."""
 
     def names(self) -> Sequence[str]:
         """Return the names of all files, also of those that others have put there."""

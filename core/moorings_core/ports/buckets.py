@@ -1,4 +1,4 @@
-"""The bucket that a provisioner creates for the scheduled backups of a cluster's store.
+"""A provisioner can create a bucket for the scheduled backups of a cluster's store.
 
 It outlives the cluster, so it is no part of `find_cluster`, `destroy` or `resources`. All calls block, and raise MooringsError.
 """
@@ -9,11 +9,11 @@ from typing import Protocol, runtime_checkable
 from .errors import MooringsError
 
 PARAMETER = "backupBucket"
-"""In `machines.parameters`. Without it, a new or restored cluster gets a bucket if it can, and a running one stays as it is"""
+"""The key in `machines.parameters`. If unset, a new or restored cluster gets a bucket if possible, and a running one is unchanged."""
 
 
 class BucketUnavailable(MooringsError):
-    """The cloud refuses for a reason that does not pass, such as a missing permission or a name that somebody else has taken."""
+    """The cloud refuses for a permanent reason, such as a missing permission or a name that somebody else has taken."""
 
 
 class Buckets(Protocol):
@@ -21,16 +21,16 @@ class Buckets(Protocol):
 
     @property
     def url(self) -> str:
-        """The cluster's own as `server.backups.to`, whether or not it exists."""
+        """The URL of the cluster's bucket in the form of `server.backups.to`, whether or not the bucket exists."""
 
     def listed(self) -> Mapping[str, str]:
-        """Return the URLs by their clusters' UIDs. Only buckets of the user's project or account count."""
+        """Return the buckets' URLs by cluster UID. Only buckets in the user's project or account are included."""
 
     def ensure(self) -> None:
-        """Create the cluster's own, keep it private, and let the servers use it. Their identity exists."""
+        """Create the cluster's bucket, keep it private, and grant access to the servers, whose cloud identity exists already."""
 
     def delete(self) -> None:
-        """Delete the cluster's own with its content, if it is listed."""
+        """Delete the cluster's bucket and its contents, if `listed` includes it."""
 
 
 @runtime_checkable
@@ -38,4 +38,4 @@ class HasBuckets(Protocol):
     """A provisioner whose cloud has object storage. Its parameters include `PARAMETER`."""
 
     def buckets(self) -> Buckets:
-        """Return them. Touches nothing yet."""
+        """Return the object that manages the buckets, without calling the cloud."""

@@ -1,4 +1,4 @@
-"""The Kubernetes API as every component sees it. Implemented in process (no JSON in between) and over HTTPS.
+"""Components use the Kubernetes API through a `Client`, either over HTTPS or within the server's process, without JSON encoding.
 
 Every failure is an `errors.ApiError`. Selectors are strings in the API's own syntax ("app=web,tier!=db").
 """
@@ -11,11 +11,19 @@ from .errors import ApiError
 from .objects import Object, Resource
 
 PatchType = Literal["json", "merge", "strategic", "apply"]
+"""The format of a patch: JSON Patch, JSON Merge Patch, strategic merge patch or server-side apply."""
 Propagation = Literal["", "Background", "Foreground", "Orphan"]
+"""What happens to the dependents of a deleted object. An empty string selects the default."""
 
 
 class ObjectList(NamedTuple):
-    """One page of a list; `version` is the resourceVersion to watch from, `continue_` is "" on the last page."""
+    """One page of a list of objects.
+
+    Attributes:
+        items: The objects in this page.
+        version: The resourceVersion from which to watch for later changes.
+        continue_: The token for the next page, or "" on the last page.
+    """
 
     items: Sequence[Object]
     version: str
@@ -23,17 +31,29 @@ class ObjectList(NamedTuple):
 
 
 class WatchEvent(NamedTuple):
-    """type is ADDED, MODIFIED, DELETED or BOOKMARK (whose object carries nothing but its resourceVersion)."""
+    """One event of a watch.
+
+    Attributes:
+        type: "ADDED", "MODIFIED", "DELETED" or "BOOKMARK".
+        object: The affected object. For a bookmark, it carries only a resourceVersion.
+        size: The object's approximate size as JSON in bytes, or 0 if unknown.
+    """
 
     type: str
     object: Object
     size: int = 0
-    """About how many bytes the object has as JSON; 0: not known"""
 
 
 @dataclass(frozen=True, slots=True)
 class Create:
-    """Create `object`; a subresource (e.g. "binding", "eviction") is created under `name`."""
+    """A write for `Client.commit` that acts like `Client.create`.
+
+    Attributes:
+        resource: The object's resource.
+        object: The object to create.
+        subresource: A subresource to create instead, such as "binding" or "eviction".
+        name: The object that the subresource belongs to.
+    """
 
     resource: Resource
     object: Object
@@ -43,7 +63,13 @@ class Create:
 
 @dataclass(frozen=True, slots=True)
 class Update:
-    """Replace an object; with a metadata.resourceVersion in it only if that is still the stored one."""
+    """A write for `Client.commit` that acts like `Client.update`.
+
+    Attributes:
+        resource: The object's resource.
+        object: The replacement. If it has a `metadata.resourceVersion`, that must still be the stored one.
+        subresource: A subresource to replace instead, such as "status".
+    """
 
     resource: Resource
     object: Object
@@ -52,7 +78,16 @@ class Update:
 
 @dataclass(frozen=True, slots=True)
 class Patch:
-    """Change part of an object. patch is a JSON tree: a list of operations for "json", an object otherwise."""
+    """A write for `Client.commit` that acts like `Client.patch`.
+
+    Attributes:
+        resource: The object's resource.
+        namespace: The object's namespace.
+        name: The object's name.
+        patch: A list of operations if `type` is "json", and otherwise a partial object.
+        type: The format of the patch.
+        subresource: A subresource to change instead, such as "status".
+    """
 
     resource: Resource
     namespace: str
@@ -64,7 +99,17 @@ class Patch:
 
 @dataclass(frozen=True, slots=True)
 class Delete:
-    """Delete an object; with uid only that incarnation of it, with version only as it was. grace: seconds; None: as the object says."""
+    """A write for `Client.commit` that acts like `Client.delete`.
+
+    Attributes:
+        resource: The object's resource.
+        namespace: The object's namespace.
+        name: The object's name.
+        uid: If given, the UID that the object must have.
+        grace: The grace period in seconds, or None for the object's own.
+        propagation: What happens to the object's dependents.
+        version: If given, the resourceVersion that the object must have.
+    """
 
     resource: Resource
     namespace: str
@@ -76,21 +121,31 @@ class Delete:
 
 
 Write = Create | Update | Patch | Delete
+"""Any write that `Client.commit` accepts."""
 
 
 @dataclass(frozen=True, slots=True)
 class ClientOptions:
-    """Who calls: the name that managedFields and audit records show."""
+    """The settings with which a client identifies itself.
+
+    Attributes:
+        user_agent: The name that managedFields and audit records show.
+        headers: Additional HTTP headers for every request.
+    """
 
     user_agent: str = "moorings"
     headers: Mapping[str, str] = field(default_factory=dict)
 
 
 class Client(Protocol):
-    """What a component may do with the API."""
+    """An asynchronous client of the Kubernetes API. The namespace of a cluster-scoped object is ""."""
 
     async def get(self, resource: Resource, name: str, namespace: str = "", *, subresource: str = "") -> Object:
-        """Return one object. Raises NotFound."""
+        """Return one object, or one of its subresources, such as "scale".
+
+        Raises:
+            NotFound: The object does not exist.
+        """
 
     async def list(
         self,
@@ -102,21 +157,49 @@ class Client(Protocol):
         limit: int = 0,
         continue_: str = "",
     ) -> ObjectList:
-        """Return the newest state of a collection, of all namespaces when namespace is ""."""
+        """Return the current objects of a resource.
+
+        Args:
+            namespace: The namespace to list, or "" for all.
+            labels: A label selector.
+            fields: A field selector.
+            limit: The maximum number of objects in the page, or 0 for no limit.
+            continue_: The token from the previous page.
+        """
 
     def watch(
         self, resource: Resource, namespace: str = "", *, since: str, labels: str = "", fields: str = ""
     ) -> AsyncIterator[WatchEvent]:
-        """Yield every change after resourceVersion `since`, in order; ends when the server closes the stream.
+        """Yield changes in order until the server closes the stream. Objects are selected as for `list`.
 
-        Raises Expired when `since` is older than the history.
+        Args:
+            since: The resourceVersion after which to start.
+
+        Raises:
+            Expired: The server's history no longer goes back to `since`.
         """
 
     async def create(self, resource: Resource, obj: Object, *, subresource: str = "", name: str = "") -> Object:
-        """Create and return an object. Raises AlreadyExists, Invalid, Forbidden."""
+        """Create an object, and return it as stored.
+
+        Args:
+            subresource: A subresource to create instead, such as "binding" or "eviction".
+            name: The object that the subresource belongs to.
+
+        Raises:
+            AlreadyExists: The name is taken.
+            Invalid: The object fails validation.
+            Forbidden: The caller lacks permission, or admission refuses the object.
+        """
 
     async def update(self, resource: Resource, obj: Object, *, subresource: str = "") -> Object:
-        """Replace and return an object. Raises NotFound, Conflict, Invalid."""
+        """Replace an object, or a subresource such as "status", and return it as stored.
+
+        Raises:
+            NotFound: The object does not exist.
+            Conflict: The object has a `metadata.resourceVersion` that is no longer the stored one.
+            Invalid: The object fails validation.
+        """
 
     async def patch(
         self,
@@ -128,7 +211,11 @@ class Client(Protocol):
         type: PatchType = "merge",
         subresource: str = "",
     ) -> Object:
-        """Change part of an object and return the whole."""
+        """Change part of an object or subresource, and return all of it.
+
+        Args:
+            patch: A list of operations if `type` is "json", and otherwise a partial object.
+        """
 
     async def delete(
         self,
@@ -141,13 +228,32 @@ class Client(Protocol):
         propagation: Propagation = "",
         version: str = "",
     ) -> None:
-        """Delete an object. Raises NotFound, and Conflict when uid or version is not the stored one's."""
+        """Delete an object.
+
+        Args:
+            uid: If given, delete the object only if it has this UID.
+            grace: The grace period in seconds, or None for the object's own.
+            propagation: What happens to the object's dependents.
+            version: If given, delete the object only if it has this resourceVersion.
+
+        Raises:
+            NotFound: The object does not exist.
+            Conflict: The stored object does not match `uid` or `version`.
+        """
 
     async def commit(self, writes: Sequence[Write]) -> Sequence[Object | ApiError]:
-        """Do many independent writes at once; each has its own result or error, in order. In process it is one store commit."""
+        """Perform many independent writes at once. Within the server's process, they take one commit of the store.
+
+        Returns:
+            The result or the error of each write, in order.
+        """
 
     async def document(self, path: str, query: Mapping[str, str]) -> Object:
-        """Return what another server answers that stands behind this one's API: metrics, for one. Raises NotFound where none does."""
+        """Get a URL path from an aggregated API, such as that for metrics, and return the decoded response.
+
+        Raises:
+            NotFound: No server behind the API serves the path.
+        """
 
     async def close(self) -> None:
-        """Release connections. Watches end."""
+        """Release the connections, which ends all watches."""

@@ -1,8 +1,8 @@
-"""The cloud port: what is outside of the cluster and serves it.
+"""The cloud port manages resources outside the cluster, such as load balancers and machines.
 
-A backend is made as an addon is (see `ports.backend`): it may have a component beside the API server and one on every node. Here are the
-values in which it plans: `plan(desired, desired)` is empty, and applying an operation twice does it once.
-Contract suite: moorings_testing.contracts.cloud.
+A backend is created like an addon (see `ports.backend`), and may have a component beside the API server and one on every node. It plans
+with the values in this module: `plan(desired, desired)` must be empty, and operations must be idempotent. The contract suite is
+`moorings_testing.contracts.cloud`.
 """
 
 from collections.abc import Mapping
@@ -13,27 +13,27 @@ from .objects import Key
 
 M = TypeVar("M")
 UNINITIALIZED = "node.cloudprovider.kubernetes.io/uninitialized"
-"""Taint with which a node registers where a cloud initializes nodes; the cloud's controller removes it (KEP-2392)"""
+"""The taint with which a node registers if the cloud initializes nodes. The cloud's controller removes it (KEP-2392)."""
 PROVIDED_IP = "alpha.kubernetes.io/provided-node-ip"
-"""Annotation of such a node: the addresses that its agent was given, separated by commas. Source: k8s.io/cloud-provider/api"""
+"""The annotation of such a node that lists its agent's given addresses, separated by commas. Source: k8s.io/cloud-provider/api."""
 PENDING_REASON = "Pending"
-"""The reason of a false `ready_condition` while nothing has failed"""
+"""The reason of a false `ready_condition` while nothing has failed."""
 
 
 def ready_condition(cloud: str) -> str:
-    """Return the type of the condition by which a cloud says of a Service whether its load balancer serves.
+    """Return the type of the Service condition in which the named cloud reports whether the load balancer is ready.
 
-    A cloud that writes none serves as soon as there is an address.
+    If a cloud writes no such condition, its load balancer counts as ready once it has an address.
     """
     return f"{cloud}.moorings.dev/LoadBalancerReady"
 
 
 @runtime_checkable
 class OwnsResources(Protocol):
-    """What a cloud's component beside the API server can do besides where it has something outside of the cluster."""
+    """A cloud's component beside the API server that owns resources outside the cluster."""
 
     async def remove_all(self) -> None:
-        """Delete everything that the cluster has there, and return when nothing is left. Called in place of `run`."""
+        """Delete all of the cluster's resources in the cloud, and wait until they are gone. This is called instead of `run`."""
 
 
 @runtime_checkable
@@ -41,14 +41,25 @@ class ChecksAccess(Protocol):
     """A cloud's component beside the API server that can tell before a swap whether its parameters and credentials work."""
 
     async def check_access(self) -> None:
-        """Read from the cloud, and change nothing. Raises MooringsError with the cloud's answer."""
+        """Test the parameters and credentials by reading from the cloud, without changing anything.
+
+        Raises:
+            MooringsError: The read failed. The message includes the cloud's response.
+        """
 
 
 @dataclass(frozen=True, slots=True)
 class MachineRequest:
-    """A machine for a node. name: the Node's; credentials: the files of `pki.node_credentials` by name; server: the API's address.
+    """A request for a machine that will run a node.
 
-    cpus, memory (bytes): 0 leaves them to the cluster file. zone: "" leaves it to the cloud. labels: of the Node.
+    Attributes:
+        name: The Node's name.
+        credentials: The files of `pki.node_credentials`, by name.
+        server: The address of the API server.
+        cpus: The number of CPUs, or 0 for the cluster file's value.
+        memory: The memory in bytes, or 0 for the cluster file's value.
+        zone: The zone, or "" to let the cloud choose.
+        labels: The Node's labels.
     """
 
     name: str
@@ -61,32 +72,46 @@ class MachineRequest:
 
 
 class Machines(Protocol):
-    """Machines that a cloud makes for nodes. All calls block, and may be repeated after a crash in their middle."""
+    """The interface for creating and deleting nodes' machines. All calls block, and may be repeated after a crash interrupts them."""
 
     def add(self, request: MachineRequest) -> str:
-        """Start a machine whose agent joins the cluster, and return the providerID. One of that name that is there already is taken.
+        """Start a machine whose agent joins the cluster, and return its providerID. An existing machine of that name is reused.
 
-        Raises MooringsError where it can't be had, or is another cluster's.
+        Raises:
+            MooringsError: The cloud can't provide the machine, or it belongs to another cluster.
         """
 
     def find(self, name: str) -> str:
-        """Return the providerID of the machine that `add` has started for a node of this cluster, "" without one."""
+        """Return the providerID of the machine that `add` started for this cluster's node, or "" if there is none."""
 
     def remove(self, name: str) -> None:
-        """Shut a machine down and delete it with its disk; one that was there before `add` stays as it was. It may be gone."""
+        """Shut down and delete a machine and its disk, unless it is gone already. A machine that existed before `add` is kept."""
 
 
 @runtime_checkable
 class MakesMachines(Protocol):
-    """A cloud backend with machines."""
+    """A cloud backend that can create machines for nodes."""
 
     def machines(self, parameters: Mapping[str, Any], *, cluster: str) -> Machines:
-        """Return them. parameters: the cluster file's; cluster: the UID of the namespace kube-system. Raises MooringsError."""
+        """Return the object that manages one cluster's machines.
+
+        Args:
+            parameters: The cloud's parameters in the cluster file.
+            cluster: The UID of the namespace kube-system, which identifies the cluster.
+
+        Raises:
+            MooringsError: A parameter is wrong, or the cloud's library is missing.
+        """
 
 
 @dataclass(frozen=True, slots=True)
 class Operation(Generic[M]):
-    """One step towards the model. verb: "create", "update", "delete"; item: as it should be (for delete: as it is)."""
+    """One step from the actual state towards the desired one.
+
+    Attributes:
+        verb: "create", "update" or "delete".
+        item: The item's desired state, or its current state for a deletion.
+    """
 
     verb: str
     item: M
@@ -94,9 +119,22 @@ class Operation(Generic[M]):
 
 @dataclass(frozen=True, slots=True)
 class LoadBalancer:
-    """What a Service of type LoadBalancer has outside. wanted: the addresses that the user asks for; owner: the Service's UID.
+    """The external state of a Service of type LoadBalancer.
 
-    addresses empty: none yet, and `reason` says why when it can't have one. version: the resourceVersion it was read at.
+    Attributes:
+        service: The Service's namespace and name.
+        owner: The Service's UID.
+        addresses: The addresses that it has so far.
+        wanted: The addresses that the user asks for.
+        families: The Service's IP families, "IPv4" or "IPv6".
+        pool: The address pool that the user asks for, if any.
+        reason: Why it can't get an address, if it can't.
+        prefers: Whether one of the IP families is enough, as with the ipFamilyPolicy PreferDualStack.
+        ports: The protocol and number of each port, such as "TCP/80".
+        sharing: A key that lets Services with the same value share an address on different ports. If empty, it shares with none.
+        labels: The Service's labels, by which pools may select Services.
+        origins: The name of the pool that each of `addresses` came from.
+        version: The resourceVersion at which the Service was read.
     """
 
     service: Key
@@ -107,13 +145,8 @@ class LoadBalancer:
     pool: str = ""
     reason: str = ""
     prefers: bool = False
-    """Whether one of the families is enough: ipFamilyPolicy PreferDualStack"""
     ports: frozenset[str] = frozenset()
-    """protocol/port of each port of the Service, e.g. "TCP/80\""""
     sharing: tuple[str, ...] = ()
-    """What Services have in common that may have one address with different ports; () where it shares with none"""
     labels: Mapping[str, str] = field(default_factory=dict)
-    """Labels of the Service: pools may be for some Services only"""
     origins: tuple[str, ...] = ()
-    """For each of `addresses` the name of the pool that it was allocated from"""
     version: str = field(default="", compare=False)

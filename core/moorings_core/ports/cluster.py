@@ -1,4 +1,4 @@
-"""The cluster file as typed, immutable values; `config` reads, checks and defaults it. Durations are seconds."""
+"""These immutable values represent the cluster file, which `config` reads, validates and defaults. Durations are in seconds."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -11,12 +11,12 @@ from .simulation import SimulatedGroup, SimulationConfig
 from .topology import MAIN_SWITCH, TopologyConfig
 
 UNCROWDED_NODES = 16
-"""A lab with more real nodes is crowded. Together they poll only as often as so many: polling takes an idle agent a hundredth of a core"""
+"""The most real nodes of an uncrowded lab. More nodes share the polling rate of this many, as it costs an idle agent 1 % of a core."""
 
 
 @dataclass(frozen=True, slots=True)
 class StoreConfig:
-    """Which store keeps the objects; the rest goes to the backend."""
+    """The backend that stores the API's objects, and its parameters."""
 
     backend: str = "sqlite"
     parameters: Mapping[str, Any] = field(default_factory=dict)
@@ -24,9 +24,13 @@ class StoreConfig:
 
 @dataclass(frozen=True, slots=True)
 class AuditConfig:
-    """What is recorded of requests, and where. policy: a file with an audit.k8s.io/v1 Policy, "": a default at level Metadata.
+    """The settings of the API's audit log.
 
-    directory "": below the server's data. max_size: bytes of a file before the next one is begun; keep: full files that are kept.
+    Attributes:
+        policy: A file with an audit.k8s.io/v1 Policy, or "" for a default at the level Metadata.
+        directory: Where the log is written, or "" for a place in the server's data directory.
+        max_size: The size in bytes at which a new file is started.
+        keep: The number of full files to keep.
     """
 
     enabled: bool = True
@@ -38,7 +42,15 @@ class AuditConfig:
 
 @dataclass(frozen=True, slots=True)
 class BackupsConfig:
-    """Scheduled backups. to: a directory or "s3://BUCKET/PREFIX", "" for none; every, max_age: seconds; endpoint: of an S3 not AWS'."""
+    """The settings of scheduled backups.
+
+    Attributes:
+        to: A directory or a URL such as "s3://BUCKET/PREFIX", or "" for no backups.
+        every: The seconds between backups.
+        keep: The number of backups to keep.
+        max_age: The seconds after which a backup is deleted.
+        endpoint: The URL of an S3 service other than AWS.
+    """
 
     to: str = ""
     every: float = 3600
@@ -54,14 +66,18 @@ class BackupsConfig:
 
 @dataclass(frozen=True, slots=True)
 class EncryptionConfig:
-    """Which resources are stored encrypted, e.g. "secrets" or "tokens.example.org"; none: nothing is."""
+    """The resources that are stored encrypted, such as "secrets" or "tokens.example.org". If there are none, nothing is encrypted."""
 
     resources: tuple[str, ...] = ("secrets",)
 
 
 @dataclass(frozen=True, slots=True)
 class OidcConfig:
-    """An OpenID Connect issuer whose tokens are believed. username_prefix None: the issuer and "#", or nothing for e-mail addresses."""
+    """An OpenID Connect issuer whose tokens the API accepts.
+
+    Attributes:
+        username_prefix: The prefix of user names. None means the issuer and "#", or no prefix for e-mail addresses.
+    """
 
     issuer: str
     client_id: str
@@ -78,7 +94,7 @@ class OidcConfig:
 class PodSecurityConfig:
     """The Pod Security levels (privileged, baseline, restricted) of namespaces that have no labels of their own.
 
-    enforce: pods beyond it are refused; warn, audit: they are reported. Namespaces that are exempt are not looked at.
+    Pods that exceed `enforce` are refused, and those that exceed `warn` or `audit` are reported. Exempt namespaces are not checked.
     """
 
     enforce: str = "baseline"
@@ -88,12 +104,18 @@ class PodSecurityConfig:
 
 
 OPEN = PodSecurityConfig(enforce="privileged")
-"""What holds in a lab, where every pod is its user's own: nothing is refused, and what would be elsewhere is reported"""
+"""The levels of a lab, whose user owns every pod. Pods that would be refused elsewhere are only reported."""
 
 
 @dataclass(frozen=True, slots=True)
 class ServerConfig:
-    """What one server process runs: any of "api", "controllers", "scheduler"."""
+    """The settings of a server process.
+
+    Attributes:
+        run: The parts that it runs, out of "api", "controllers" and "scheduler".
+        scheduler: A KubeSchedulerConfiguration, or the path of one.
+        certificate_names: Additional DNS names and addresses for every server's certificate.
+    """
 
     run: tuple[str, ...] = ("api", "controllers", "scheduler")
     port: int = 6443
@@ -104,10 +126,8 @@ class ServerConfig:
     pod_security: PodSecurityConfig = field(default_factory=PodSecurityConfig)
     backups: BackupsConfig = field(default_factory=BackupsConfig)
     scheduler: str | Mapping[str, Any] = ""
-    """A KubeSchedulerConfiguration, or the path of one"""
     feature_gates: Mapping[str, bool] = field(default_factory=dict)
     certificate_names: tuple[str, ...] = ()
-    """Further DNS names and addresses in the certificate of every server"""
 
     def has_gate(self, name: str) -> bool:
         """Whether a feature gate of `feature_gates.py` is on."""
@@ -116,9 +136,13 @@ class ServerConfig:
 
 @dataclass(frozen=True, slots=True)
 class NetworkConfig:
-    """Pod addresses and how they are reached. mtu 0 means: found by looking at the node's link.
+    """The settings of the pod network.
 
-    allocate_node_cidrs: the controllers give each node a part of pod_cidrs; otherwise somebody else does, or nodes claim blocks.
+    Attributes:
+        node_prefix: The prefix length of each node's range.
+        allocate_node_cidrs: Whether the controllers divide `pod_cidrs` among nodes. If not, another program does, or nodes claim blocks.
+        mtu: The pods' MTU, or 0 to derive it from the node's link.
+        swap_to: The backends whose overhead a derived MTU leaves room for.
     """
 
     backend: str = "vxlan"
@@ -138,11 +162,17 @@ class NetworkConfig:
 
 @dataclass(frozen=True, slots=True)
 class DnsConfig:
-    """Cluster DNS: the domain, and who answers the rest of the world: upstreams, else the servers in the node's file resolv_conf.
+    """The settings of cluster DNS. See `values.dns_patterns` for the syntax of names.
 
-    resolv_conf is what pods with dnsPolicy Default get, too. "": /etc/resolv.conf, or systemd-resolved's file where that names its stub.
-    allow_queries_from, allow_metrics_from: ranges outside of the cluster whose clients are served on the nodes' addresses, too.
-    stub_domains: servers by domain. hosts: addresses by name. rewrites: targets by name. See `values.dns_patterns` for names.
+    Attributes:
+        upstreams: The servers for names outside `domain`. If empty, those in `resolv_conf` are used.
+        resolv_conf: A file on the node, which pods with the dnsPolicy Default also get. "" means /etc/resolv.conf, or systemd-resolved's
+            own file if the former names its stub.
+        allow_queries_from: Ranges outside the cluster that may also send queries to the nodes' addresses.
+        allow_metrics_from: Ranges outside the cluster that may also read metrics there.
+        stub_domains: The servers to ask, by domain.
+        hosts: Fixed addresses, by name.
+        rewrites: The name to look up instead, by name.
     """
 
     backend: str = "builtin"
@@ -158,7 +188,7 @@ class DnsConfig:
 
 @dataclass(frozen=True, slots=True)
 class ServicesConfig:
-    """Virtual addresses of Services and the proxy that serves them."""
+    """The settings of Services' virtual addresses, and of the proxy that serves them."""
 
     backend: str = "nftables"
     cidrs: tuple[str, ...] = ("10.96.0.0/16",)
@@ -184,7 +214,7 @@ class StorageConfig:
 
 @dataclass(frozen=True, slots=True)
 class CloudConfig:
-    """The cloud outside the cluster; parameters belong to the backend (for metal: `pools`, a list of address ranges)."""
+    """The cloud backend and its parameters, such as metal's `pools`, a list of address ranges."""
 
     backend: str = "none"
     parameters: Mapping[str, Any] = field(default_factory=dict)
@@ -192,7 +222,7 @@ class CloudConfig:
 
 @dataclass(frozen=True, slots=True)
 class GatewayConfig:
-    """What serves Ingresses and the Gateway API."""
+    """The backend that serves Ingresses and the Gateway API, and its parameters."""
 
     backend: str = "none"
     parameters: Mapping[str, Any] = field(default_factory=dict)
@@ -200,7 +230,7 @@ class GatewayConfig:
 
 @dataclass(frozen=True, slots=True)
 class AddonConfig:
-    """An addon: what runs beside the API server or on nodes and is no part of moorings."""
+    """An addon, which runs beside the API server or on nodes but is not part of moorings."""
 
     name: str
     backend: str
@@ -217,7 +247,7 @@ class RuntimeConfig:
 
 @dataclass(frozen=True, slots=True)
 class ShutdownGroup:
-    """The time that pods from a priority on have to end when their node shuts down."""
+    """The time that pods of at least a given priority get to stop when their node shuts down."""
 
     priority: int = 0
     shutdown_grace_period_seconds: int = 0
@@ -234,7 +264,7 @@ EVICTION_HARD = {
 
 @dataclass(frozen=True, slots=True)
 class OvercommitConfig:
-    """How a node reclaims what its pods request and don't use; times are seconds."""
+    """The settings by which a node reclaims resources that its pods request but don't use. Times are in seconds."""
 
     enabled: bool = False
     margin_percent: int = 25
@@ -244,10 +274,13 @@ class OvercommitConfig:
 
 @dataclass(frozen=True, slots=True)
 class KubeletConfig:
-    """How nodes look after logs, disk, memory and images, by the names of upstream's KubeletConfiguration.
+    """The nodes' settings for logs, disk, memory and images, named as in upstream's KubeletConfiguration.
 
-    max_parallel_image_pulls, image_maximum_gc_age 0: no limit. registry_mirrors: URLs by the host that images name.
-    endpoint_drain_timeout, which upstream lacks: the most seconds that a pod's stop signal waits for its Services' traffic to end.
+    Attributes:
+        image_maximum_gc_age: The seconds that an unused image is kept, or 0 for no limit.
+        max_parallel_image_pulls: The number of simultaneous pulls, or 0 for no limit.
+        registry_mirrors: The mirrors' URLs, by the registry host in an image's name.
+        endpoint_drain_timeout: The most seconds that a pod's stop signal waits for its Services' traffic to end. Upstream lacks this.
     """
 
     container_log_max_size: int = 10 << 20
@@ -277,7 +310,7 @@ class KubeletConfig:
 
 @dataclass(frozen=True, slots=True)
 class PublishedPort:
-    """A port of the machine that leads to a port of a lab's node. node "": whichever node takes the connection."""
+    """A port of the machine that is forwarded to a lab's node. If `node` is empty, any node may take the connection."""
 
     host_port: int
     node_port: int
@@ -288,7 +321,16 @@ class PublishedPort:
 
 @dataclass(frozen=True, slots=True)
 class LabNode:
-    """A node of a lab; cpu in cores (0: all), memory in bytes (0: all). roles: "server", "node"."""
+    """A node of a lab.
+
+    Attributes:
+        roles: "server", "node" or both.
+        cpu: Its limit in cores, or 0 for no limit.
+        memory: Its limit in bytes, or 0 for no limit.
+        switches: The switches that eth0, eth1 and so on are attached to.
+        link: The properties of eth0's link.
+        disk: The size of its own disk in bytes, or 0 to keep its directory on the machine's file system.
+    """
 
     name: str
     roles: tuple[str, ...] = ("node",)
@@ -297,11 +339,8 @@ class LabNode:
     labels: Mapping[str, str] = field(default_factory=dict)
     ports: tuple[PublishedPort, ...] = ()
     switches: tuple[str, ...] = (MAIN_SWITCH,)
-    """those of eth0, eth1 and so on"""
     link: LinkProperties = field(default_factory=LinkProperties)
-    """of eth0"""
     disk: int = 0
-    """bytes of its own disk; 0: its directory is on the machine's file system"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -315,10 +354,13 @@ class LabMount:
 
 @dataclass(frozen=True, slots=True)
 class LabConfig:
-    """Only for `moorings up`: the machines to make and the pace of their timers ("fast", "default"); the nodes that are simulated.
+    """The settings of a lab, with its real and simulated nodes. They apply only to `moorings up`.
 
-    subnet: the range from which a new lab takes a free /24. egress: "open", "closed", or "" where the file leaves it to the lab's maker.
-    host_ports: the TCP ports of the machine's loopback that an open lab reaches.
+    Attributes:
+        profile: The pace of the timers, "fast" or "default".
+        subnet: The range from which a new lab takes a free /24.
+        egress: "open", "closed", or "" to leave the choice to whoever creates the lab.
+        host_ports: The TCP ports on the machine's loopback that an open lab can reach.
     """
 
     profile: str = "fast"
@@ -371,11 +413,11 @@ class Timing:
     election: float = 15
     storage_look: float = 10
     polling: float = 1
-    """The factor of the periods in which an agent polls its runtime and its kernel"""
+    """The multiplier of the intervals at which an agent polls its runtime and its kernel."""
 
 
 FAST = Timing(4, 1, 4, 2, 1, 8, 1, 8, 1, 2, 3, 1)
-"""The timers of a lab whose user waits for faults to show."""
+"""The short timers of a lab, with which the effects of a fault show quickly."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,13 +1,13 @@
-"""The disks port: block devices that a cloud or a hypervisor makes and attaches to machines. The CSI driver for disks is built on it.
+"""The disks port creates block devices in a cloud or hypervisor, and attaches them to machines. The CSI driver for disks uses it.
 
-An entry point of the group `moorings.disks` has `create(parameters) -> Disks`; `config.backends.disks` calls it. The parameters are those
-of the cluster file's `cloud` where that is the same cloud, those of the entry in `storage`, and `cluster`, the UID of the namespace
-kube-system, which disks bear as owner tag.
+An entry point of the group `moorings.disks` has `create(parameters) -> Disks`, which `config.backends.disks` calls. The parameters combine
+those of the cluster file's `cloud` (if it is the same cloud), those of the entry in `storage`, and `cluster`. That is the UID of the
+namespace kube-system, which disks carry as their owner tag.
 
-All calls block, are made from threads, and may be repeated after a crash in their middle: what is asked for already holds, so it succeeds
-again. They wait until the cloud has done what is asked. Where the cloud is still at an earlier call for the same disk and machine, of this
-process or of one that has died, that is awaited first: what was asked for last is what holds in the end. Many disks may be attached to one
-machine at once: how many of these calls the cloud takes is known here. `resize` and `modify` may run at the same time for one disk.
+All calls come from threads, and block until the cloud has finished. They must be idempotent, because they are repeated after a crash. If
+the cloud is still working on an earlier call for the same disk and machine, even from a dead process, wait for it first, so that the last
+request wins. Many disks may be attached to one machine at once, and the backend must keep to the cloud's limit on such calls. `resize` and
+`modify` may run at the same time for one disk.
 """
 
 from collections.abc import Mapping, Sequence
@@ -17,7 +17,7 @@ from typing import Any, Literal, NamedTuple, Protocol, runtime_checkable
 from .errors import MooringsError
 
 INSTANCE_TYPE = "csi.storage.k8s.io/node/instance-type"
-"""A key of `DiskRequest.parameters`: the machine type of the node that the disk is for. A repeated request may lack it"""
+"""A key of `DiskRequest.parameters`: the machine type of the node that the disk is for. A repeated request may lack it."""
 
 
 class DiskError(MooringsError):
@@ -29,19 +29,19 @@ class DiskNotFound(DiskError):
 
 
 class DiskExists(DiskError):
-    """There is a disk with that name, of another size, type or source."""
+    """A disk or snapshot of that name exists, but differs from the request, for example in size, type or source."""
 
 
 class DiskInUse(DiskError):
-    """The disk is attached, to another machine than the one that is asked for, or has a call under way."""
+    """The disk is attached to a machine other than the requested one, or another call for it is in progress."""
 
 
 class DiskRefused(DiskError):
-    """The cloud can't make what is asked for, whenever it is tried: a parameter or a size is wrong."""
+    """The request can never succeed, for example because a parameter or the size is wrong."""
 
 
 class DiskQuota(DiskError):
-    """The account or the machine has no room for one more."""
+    """The account or the machine has no room for another disk."""
 
 
 class ListingExpired(DiskError):
@@ -50,12 +50,18 @@ class ListingExpired(DiskError):
 
 @dataclass(frozen=True, slots=True)
 class DiskRequest:
-    """A disk to make. name: stays the same when the request is repeated; size: bytes; zones: in one of which it has to be, best first, ()
-    leaves the zone to the cloud.
+    """A request to create a disk.
 
-    source: "snapshot:ID", "volume:ID" or "". parameters: of the StorageClass, those of the sidecars (csi.storage.k8s.io/) as well; mutable:
-    of the VolumeAttributesClass; tags: for people who look at the cloud's own pages. shared: several machines attach it at the same time,
-    and write. limit: the most bytes that it may have, 0 for any.
+    Attributes:
+        name: The disk's name, which stays the same when the request is repeated.
+        size: The required size in bytes.
+        zones: The acceptable zones, best first. If empty, the cloud chooses.
+        source: What to copy, as "snapshot:ID" or "volume:ID", or "" for an empty disk.
+        parameters: The StorageClass's parameters, and those that the sidecars add under `csi.storage.k8s.io/`.
+        mutable: The VolumeAttributesClass's parameters.
+        tags: Tags for people who use the cloud's console.
+        shared: Whether several machines will attach and write to the disk at once.
+        limit: The maximum size in bytes, or 0 for no limit.
     """
 
     name: str
@@ -71,7 +77,17 @@ class DiskRequest:
 
 @dataclass(frozen=True, slots=True)
 class Disk:
-    """A disk. id: what a PersistentVolume keeps as its volumeHandle; attached: the ids of the machines that have it."""
+    """A disk that exists in the cloud.
+
+    Attributes:
+        id: The ID that a PersistentVolume stores as its volumeHandle.
+        name: The disk's name.
+        size: The size in bytes.
+        zones: The zones in which it can be attached.
+        attached: The IDs of the machines that it is attached to.
+        source: What it was copied from, as in `DiskRequest`.
+        has_noise: Whether blocks that were never written may read as random bytes instead of zeros.
+    """
 
     id: str
     name: str
@@ -80,12 +96,20 @@ class Disk:
     attached: Sequence[str] = ()
     source: str = ""
     has_noise: bool = False
-    """Whether blocks that were never written may read as random bytes instead of zeros"""
 
 
 @dataclass(frozen=True, slots=True)
 class DiskSnapshot:
-    """A snapshot. size: the least size of a disk made from it; created: seconds since the epoch; ready: disks can be made from it."""
+    """A snapshot of a disk.
+
+    Attributes:
+        id: The ID that other calls take.
+        name: The snapshot's name.
+        disk: The ID of the disk that it was taken of.
+        size: The minimum size of a disk created from it, in bytes.
+        created: When it was taken, in seconds since the epoch.
+        ready: Whether disks can be created from it yet.
+    """
 
     id: str
     name: str
@@ -96,7 +120,12 @@ class DiskSnapshot:
 
 
 class Page(NamedTuple):
-    """Part of a list; token: asks for the next part, "" on the last one."""
+    """One page of a listing.
+
+    Attributes:
+        items: The disks or snapshots in this page.
+        token: The token for the next page, or "" on the last page.
+    """
 
     items: Sequence[Any]
     token: str = ""
@@ -104,7 +133,13 @@ class Page(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Machine:
-    """The machine that a node runs on. id: as `attach` takes it; limit: how many disks can be attached beside those that it always has."""
+    """The machine that a node runs on.
+
+    Attributes:
+        id: The ID that `Disks.attach` takes.
+        zone: The zone that it runs in.
+        limit: How many disks can be attached in addition to those that it always has.
+    """
 
     id: str
     zone: str
@@ -112,6 +147,7 @@ class Machine:
 
 
 Feature = Literal["snapshots", "clones", "resize", "modify", "multi_attach"]
+"""An optional ability of a cloud's disks."""
 
 
 class NodeDisks(Protocol):
@@ -121,70 +157,139 @@ class NodeDisks(Protocol):
     """
 
     topology_key: str
+    """The node label for the zone, as in `Disks`."""
     features: frozenset[Feature]
+    """The optional abilities that the backend supports."""
 
     def device_paths(self, disk_id: str, attached: str) -> Sequence[str]:
-        """See `Disks.device_paths`."""
+        """Return the paths at which an attached disk may appear, as `Disks.device_paths` does."""
 
 
 class Disks(Protocol):
-    """The disks of one cloud."""
+    """The interface for managing one cloud's disks and snapshots."""
 
     driver: str
-    """The name of the CSI driver: that of the entry point, as in "gce.csi.moorings.dev\""""
+    """The CSI driver's name, which contains the entry point's, as in "gce.csi.moorings.dev"."""
     topology_key: str
-    """The label by which the vendor's own driver tells the zone; nodes have it beside topology.kubernetes.io/zone"""
+    """The node label in which the vendor's own driver records the zone. Nodes have it beside topology.kubernetes.io/zone."""
     features: frozenset[Feature]
+    """The optional abilities that the backend supports."""
 
     def create(self, request: DiskRequest) -> Disk:
-        """Make a disk, or return the one that an earlier call with the same request has made. Raises DiskExists, DiskRefused, DiskQuota."""
+        """Create a disk, or return the one that an earlier call with the same request created.
+
+        Raises:
+            DiskExists: A disk of that name has another size, type or source.
+            DiskRefused: A parameter or the size is wrong.
+            DiskQuota: The account has no room for the disk.
+        """
 
     def delete(self, disk_id: str) -> None:
-        """Delete a disk; one that is gone is no error. Raises DiskInUse while it is attached, DiskRefused for another cluster's."""
+        """Delete a disk, unless it is gone already.
+
+        Raises:
+            DiskInUse: The disk is still attached.
+            DiskRefused: The disk belongs to another cluster.
+        """
 
     def get(self, disk_id: str) -> Disk:
-        """Return a disk. Raises DiskNotFound."""
+        """Return a disk's current state.
+
+        Raises:
+            DiskNotFound: The disk does not exist.
+        """
 
     def list(self, token: str, limit: int) -> Page:
-        """Return disks of this cluster, at most `limit`, or as many as the cloud likes where that is 0. Raises ListingExpired."""
+        """Return one page of this cluster's disks.
+
+        Args:
+            token: The previous page's token, or "" for the first page.
+            limit: The maximum number of items, or 0 to let the cloud choose.
+
+        Raises:
+            ListingExpired: The token is no longer valid.
+        """
 
     def attach(self, disk_id: str, machine_id: str, *, read_only: bool) -> str:
-        """Attach a disk and return what `device_paths` needs to know. Raises DiskInUse, DiskQuota, DiskNotFound.
+        """Attach a disk to a machine, and return the text that `device_paths` needs to find it.
 
-        Raises DiskExists where the machine has it already, and not in that mode. Clouds that can't attach read-only ignore that.
+        Args:
+            read_only: Whether to attach it read-only. Clouds that can't do so ignore this.
+
+        Raises:
+            DiskInUse: The disk is attached to another machine, or is busy.
+            DiskQuota: The machine can't take another disk.
+            DiskNotFound: The disk or the machine does not exist.
+            DiskExists: The machine already has the disk in the other mode.
         """
 
     def detach(self, disk_id: str, machine_id: str) -> None:
-        """Detach a disk. It is no error where it isn't attached, or where disk or machine are gone."""
+        """Detach a disk from a machine. This also succeeds if it is not attached, or if the disk or the machine is gone."""
 
     def resize(self, disk_id: str, size: int) -> int:
-        """Let a disk grow to at least `size` bytes and return its size."""
+        """Grow a disk to at least `size` bytes, and return its new size."""
 
     def modify(self, disk_id: str, parameters: Mapping[str, str]) -> None:
-        """Change type, throughput or the like of a disk in use. Raises DiskRefused."""
+        """Apply a VolumeAttributesClass's parameters, such as type or throughput, to a disk that may be in use.
+
+        Raises:
+            DiskRefused: A parameter is wrong.
+        """
 
     def snapshot(self, disk_id: str, name: str, tags: Mapping[str, str], parameters: Mapping[str, str] = ...) -> DiskSnapshot:
-        """Make a snapshot, or return the one of that name. Raises DiskExists where that is of another disk.
+        """Take a snapshot of a disk, or return the existing one of that name.
 
-        It has the disk's content of this moment as soon as the call returns, and may be ready later. parameters: of the
-        VolumeSnapshotClass.
+        Its content is fixed when the call returns, but it may become ready later.
+
+        Args:
+            tags: Tags for people who use the cloud's console.
+            parameters: The VolumeSnapshotClass's parameters.
+
+        Raises:
+            DiskExists: A snapshot of another disk has that name.
         """
 
     def delete_snapshot(self, snapshot_id: str) -> None:
-        """Delete a snapshot; one that is gone is no error. Raises DiskRefused for another cluster's."""
+        """Delete a snapshot, unless it is gone already.
+
+        Raises:
+            DiskRefused: The snapshot belongs to another cluster.
+        """
 
     def snapshots(self, token: str, limit: int, *, disk: str = "", snapshot: str = "") -> Page:
-        """Return snapshots of this cluster: all, those of one disk, or one; none where that is unknown. Raises ListingExpired."""
+        """Return one page of this cluster's snapshots, paged as for `list`. An unknown ID gives an empty page.
+
+        Args:
+            disk: If given, list only the snapshots of the disk with this ID.
+            snapshot: If given, list only the snapshot with this ID.
+
+        Raises:
+            ListingExpired: The token is no longer valid.
+        """
 
     def machine(self, provider_id: str) -> Machine:
-        """Return the machine of a Node's spec.providerID. Raises DiskNotFound."""
+        """Return the machine that a Node's `spec.providerID` names.
+
+        Raises:
+            DiskNotFound: The machine does not exist.
+        """
 
     def device_paths(self, disk_id: str, attached: str) -> Sequence[str]:
-        """Return the paths at which an attached disk may appear on its machine, the likeliest first; attached: what `attach` returned."""
+        """Return the paths at which an attached disk may appear on its machine, the likeliest first.
+
+        Args:
+            attached: The result of `attach`.
+        """
 
 
 class ScannedDisk(NamedTuple):
-    """A disk with the record of its claim, which may be empty. `created` is in seconds since the epoch, 0 if unknown."""
+    """A disk that `RecordsClaims.scan` has found.
+
+    Attributes:
+        disk: The disk's current state.
+        claim: The record of its claim, which may be empty.
+        created: When it was created, in seconds since the epoch, or 0 if unknown.
+    """
 
     disk: Disk
     claim: Mapping[str, str]
@@ -196,10 +301,18 @@ class RecordsClaims(Protocol):
     """Optional methods of `Disks`, by which `moorings volume scan` finds the claims of disks."""
 
     def record_claim(self, disk_id: str, claim: Mapping[str, str]) -> None:
-        """Replace the record on a disk, unless it is not this cluster's. Raises DiskNotFound.
+        """Replace a disk's record of its claim. A disk that is not this cluster's stays unchanged.
 
-        It has at most 16 fields, with names like [a-z_]{1,24} and values like [a-z0-9.-]{1,253}.
+        Args:
+            claim: At most 16 fields, whose names match `[a-z_]{1,24}` and whose values match `[a-z0-9.-]{1,253}`.
+
+        Raises:
+            DiskNotFound: The disk does not exist.
         """
 
     def scan(self) -> Sequence[ScannedDisk]:
-        """Return all disks of this cluster. Raises DiskError if some may be missing."""
+        """Return all of this cluster's disks with their records.
+
+        Raises:
+            DiskError: The list may be incomplete.
+        """

@@ -1,4 +1,4 @@
-"""The DNS port: a server on each node that answers for the names of Services, and asks other servers for the rest of the world.
+"""The DNS port runs a server on each node, which resolves the names of Services and forwards other queries.
 
 A backend makes a `backend.Component`, which has the credentials of its node. Pods find it in three steps:
 
@@ -7,19 +7,19 @@ A backend makes a `backend.Component`, which has the credentials of its node. Po
     EndpointSlice   says where the server of a node listens. Each node writes its own, as `endpoint_slice` returns it. The Service's
                     internal traffic policy is Local: the proxy of a node leads pods to the server on that node
 
-What must hold:
+Every backend must meet these requirements:
 
 - The records are those of Kubernetes DNS-Based Service Discovery, below the domain in the cluster file. They follow the API, and clients
   may keep them for `MAX_TTL` at most.
 - Resolvers end a search or go on with the next domain by the difference between a name that does not exist (NXDOMAIN) and one that has
-  no record of a type (NOERROR). Until a server knows all Services and endpoints, it says neither.
+  no record of a type (NOERROR). Until a server knows all Services and endpoints, it gives neither answer.
 - It serves UDP and TCP at one port of the node's address: `PORT`, or another one where that is taken. It is taken where a supervisor keeps
   the sockets over a restart (sd_listen_fds(3), named `SOCKETS`), as in labs: a server uses those, or listens elsewhere.
 - Other names are looked up at `upstreams` or in `resolv_conf` of `cluster.DnsConfig`.
-- `hosts`, `rewrites` and `stub_domains` of the same come first; a backend may lack them.
+- `hosts`, `rewrites` and `stub_domains` in that configuration take precedence; supporting them is optional.
 - Pods, nodes and `allow_queries_from` are served, others are not: attackers misuse open resolvers (RFC 5358).
 - While the API can't be reached, it answers what it knew last.
-- `run` raises where the node's address can't be had. Called again, it serves, and writes nothing that is as it should be.
+- `run` raises if it can't listen on the node's address. Called again, it serves, and rewrites no object that is already correct.
 
 Source: Kubernetes DNS-Based Service Discovery 1.1.0 (github.com/kubernetes/dns, docs/specification.md).
 Contract suite: moorings_testing.contracts.dns.
@@ -32,40 +32,46 @@ from typing import Protocol, runtime_checkable
 from .node import NodeContext
 from .objects import Object, name_of, uid_of
 
-# The Service that pods ask
 NAMESPACE = "kube-system"
+"""The namespace of the DNS Service."""
 NAME = "kube-dns"
+"""The name of the DNS Service."""
 
 PORT = 53
+"""The port of the DNS Service, which servers also prefer to listen on."""
 PORTS = (("dns", "UDP"), ("dns-tcp", "TCP"))
-"""Names and protocols of its ports. The ports of an EndpointSlice have the same names: that is how a proxy matches them"""
+"""The names and protocols of the Service's ports. A proxy matches them with an EndpointSlice's ports by name."""
 SERVICE_NAME = "kubernetes.io/service-name"
-"""The label by which an EndpointSlice names its Service"""
+"""The label by which an EndpointSlice names its Service."""
 MANAGED_BY = "endpointslice.kubernetes.io/managed-by"
+"""The label that names the writer of an EndpointSlice."""
 SLICE_MANAGER = "dns.moorings"
-"""The value of MANAGED_BY on the nodes' slices"""
+"""The value of MANAGED_BY on the nodes' slices."""
 SLICE_CONTROLLER = "endpointslice-controller.k8s.io"
-"""Its value on the slices that list the pods which a Service selects"""
+"""The value of MANAGED_BY on the slices that list the pods which a Service selects."""
 SOCKETS = "dns"
-"""FileDescriptorName= of the sockets that a supervisor keeps"""
+"""The `FileDescriptorName=` of the sockets that a supervisor keeps."""
 SCHEMA_VERSION = "1.1.0"
-"""What the TXT record `dns-version` says"""
+"""The content of the TXT record `dns-version`."""
 MAX_TTL = 30
-"""Seconds. Source: kubeadm's Corefile"""
+"""The longest time for which clients may cache a record, in seconds. Source: kubeadm's Corefile."""
 POSITION = 10
-"""Where in the first range of Services the ClusterIP is. Source: kubeadm"""
+"""The offset of the DNS Service's ClusterIP in the first Service range. Source: kubeadm."""
 
 
 class EndpointRole(Enum):
-    """Which queries proxies send to a server: all, those of existing flows (and all if no other server is ready), or none."""
+    """The role of a DNS server, which decides what queries proxies send to it."""
 
     READY = "ready"
+    """The server gets all queries."""
     DRAINING = "draining"
+    """The server gets the queries of existing flows, or all queries if no other server is ready."""
     WITHDRAWN = "withdrawn"
+    """The server gets no queries."""
 
     @property
     def conditions(self) -> dict[str, bool]:
-        """The conditions of its endpoint."""
+        """The conditions that express this role in an EndpointSlice."""
         is_ready = self is EndpointRole.READY
         return {"ready": is_ready, "serving": self is not EndpointRole.WITHDRAWN, "terminating": not is_ready}
 
@@ -83,16 +89,20 @@ class StandbyDns(Protocol):
     """A DNS component that can leave a process behind, which answers while the agent is away. See `component_helpers.dns_standby`."""
 
     def enable_standby(self, agent_port: int, /) -> None:
-        """Called before `run`, and only by an agent. agent_port: the TCP port that agents of all releases listen on."""
+        """Turn on the standby process. Only an agent calls this, before `run`.
+
+        Args:
+            agent_port: The TCP port that agents of all releases listen on.
+        """
 
 
 def cluster_dns_ip(cidr: str) -> str:
-    """Return the ClusterIP of DNS. cidr: the first range of Services."""
+    """Return the ClusterIP of the DNS Service, given the cluster's first Service range."""
     return str(ipaddress.ip_network(cidr, strict=False)[POSITION])
 
 
 def service(cidr: str) -> Object:
-    """Return the Service. cidr: the first range of Services."""
+    """Return the DNS Service, given the cluster's first Service range."""
     ports = [{"name": name, "port": PORT, "protocol": protocol, "targetPort": PORT} for name, protocol in PORTS]
     labels = {"k8s-app": NAME, "kubernetes.io/name": "CoreDNS", "kubernetes.io/cluster-service": "true"}
     address = cluster_dns_ip(cidr)
@@ -107,7 +117,12 @@ def slice_name(node: str) -> str:
 
 
 def endpoint_slice(node: Object, address: str, port: int, role: EndpointRole = EndpointRole.READY) -> Object:
-    """Return a node's EndpointSlice, which goes with the Node. address: one of the node's, of the family of the ClusterIP."""
+    """Return the EndpointSlice that says where a node's DNS server listens.
+
+    Args:
+        node: The Node, which owns the slice, so that both are deleted together.
+        address: An address of the node, in the IP family of the ClusterIP.
+    """
     name = name_of(node)
     metadata = {
         "name": slice_name(name),

@@ -1,4 +1,4 @@
-"""The answers of an API that are not a success: one type per thing a caller does differently.
+"""These errors represent failed API requests, with one type for each case that callers handle differently.
 
 Source: k8s.io/apimachinery metav1.Status; the reason strings are what clients match on.
 """
@@ -11,23 +11,24 @@ from .objects import Object
 
 
 class MooringsError(Exception):
-    """Base of every error that moorings raises on purpose. exit_code: what a command ends with when it meets the error:
+    """The base class of every error that moorings raises on purpose.
 
-    1 failed, 2 wrong usage or configuration, 3 timed out, 4 no such thing.
+    Attributes:
+        exit_code: The exit code of a command that meets the error: 1 failed, 2 wrong usage or configuration, 3 timed out, 4 not found.
     """
 
     exit_code: ClassVar[int] = 1
 
 
 def first_cause(error: BaseException) -> BaseException:
-    """Return what a group of errors began with, the error itself where it is none: tasks that run together raise groups (PEP 654)."""
+    """Return the first error in an exception group (PEP 654), as concurrent tasks raise them. Any other error is returned as it is."""
     while isinstance(error, BaseExceptionGroup):
         error = error.exceptions[0]
     return error
 
 
 def reason_of(error: BaseException) -> str:
-    """Return what to tell an operator: the text of an error that was raised on purpose, with its type where it was not."""
+    """Return an error's message for an operator. The message of an unexpected error begins with its type."""
     cause = first_cause(error)
     if isinstance(cause, TimeoutError) and not str(cause):  # asyncio's has no text
         return "timed out"
@@ -35,9 +36,15 @@ def reason_of(error: BaseException) -> str:
 
 
 class ApiError(MooringsError):
-    """An error Status from the API. Subclasses fix `code` and `reason`; `details` and `metadata` are those of the Status.
+    """An error response of the API, which is sent as a `Status` object.
 
-    Details that are given and empty are sent, as upstream does where it has nothing to say in them.
+    Attributes:
+        message: The explanation for people.
+        details: The Status's details. If given, they are sent even when empty, as upstream does.
+        code: The HTTP status code, which each subclass sets.
+        reason: The word that clients match on, which each subclass sets.
+        metadata: The Status's metadata.
+        by_reason: The subclass that `from_status` chooses for each reason.
     """
 
     code: int = 500
@@ -87,13 +94,13 @@ class BadRequest(ApiError):
 
 
 class Unauthorized(ApiError):
-    """The caller is not known."""
+    """The caller is not authenticated."""
 
     code, reason = 401, "Unauthorized"
 
 
 class Forbidden(ApiError):
-    """The caller is known and may not do this, or admission refused it."""
+    """The caller is authenticated but lacks permission, or admission refused the request."""
 
     code, reason = 403, "Forbidden"
 
@@ -102,6 +109,7 @@ class NotFound(ApiError):
     """There is no such object or path."""
 
     exit_code = 4
+    """The exit code of a command that does not find something."""
 
     code, reason = 404, "NotFound"
 
@@ -137,7 +145,7 @@ class Expired(ApiError):
 
 
 class Gone(ApiError):
-    """As Expired, from a watch or an older server."""
+    """The requested history is no longer available. A watch or an older server may send this instead of `Expired`."""
 
     code, reason = 410, "Gone"
 
@@ -161,7 +169,7 @@ class Invalid(ApiError):
 
 
 class TooManyRequests(ApiError):
-    """Try again after details.retryAfterSeconds."""
+    """The server refuses the request for now. Try again after `details.retryAfterSeconds`."""
 
     code, reason = 429, "TooManyRequests"
 

@@ -1,5 +1,5 @@
-"""Upstream's feature gates that the cluster file can switch on (`server.featureGates`); all others are as upstream's defaults."""
+"""The cluster file can enable these upstream feature gates in `server.featureGates`. All others keep upstream's defaults."""
 
 GENERIC_WORKLOAD = "GenericWorkload"
-"""PodGroups, Workloads and gang scheduling"""
+"""The gate for PodGroups, Workloads and gang scheduling."""
 FEATURE_GATES = (GENERIC_WORKLOAD,)

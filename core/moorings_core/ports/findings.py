@@ -10,7 +10,7 @@ from .errors import MooringsError
 
 
 class Verdict(StrEnum):
-    """Only FAILED makes a command fail."""
+    """The outcome of a check. Only FAILED makes a command fail."""
 
     OK = "ok"
     WARNING = "warning"
@@ -29,7 +29,14 @@ class Failure:
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """What was checked (`area`), and what was found (`text`)."""
+    """The result of one check.
+
+    Attributes:
+        area: What was checked.
+        text: What was found.
+        costs: The features that don't work as a result.
+        topic: The label that metrics count a failure under.
+    """
 
     area: str
     text: str
@@ -37,10 +44,8 @@ class Finding:
     verdict: Verdict = Verdict.OK
     advice: str = ""
     costs: str = ""
-    """The features that don't work because of it"""
     failures: tuple[Failure, ...] = ()
     topic: str = ""
-    """The label that metrics count a failure under"""
 
     @classmethod
     def failed(cls, area: str, text: str, advice: str = "", *, topic: str = "") -> Finding:
@@ -59,7 +64,7 @@ class Finding:
 
 
 class Failed(MooringsError):
-    """Ends one check as failed."""
+    """The error that a check raises to report a failure."""
 
     def __init__(self, text: str, failures: tuple[Failure, ...] = ()) -> None:
         super().__init__(text)
@@ -67,17 +72,17 @@ class Failed(MooringsError):
 
     @classmethod
     def at(cls, first: Failure, *others: Failure) -> Failed:
-        """Return the error for some hops."""
+        """Return the error for one or more hops that don't work."""
         text = f"{first.hop}, and {len(others)} more" if others else first.hop
         return cls(text, (first, *others))
 
 
 class Skipped(MooringsError):
-    """Ends one check as skipped; the text is the reason."""
+    """The error that a check raises to be skipped, with the reason as its message."""
 
 
 async def finding_of(area: str, check: Awaitable[str]) -> Finding:
-    """Run a check, which returns what holds, or raises Failed or Skipped."""
+    """Await a check and return its finding. The check returns a description of its success, or raises `Failed` or `Skipped`."""
     try:
         return Finding(area, await check)
     except Skipped as reason:

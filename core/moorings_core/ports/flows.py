@@ -1,4 +1,4 @@
-"""The stream of network flows: its API names and its records, one JSON object per line. Empty lines keep it alive."""
+"""The API streams network flows as these records, one JSON object per line. Empty lines keep the stream alive."""
 
 from __future__ import annotations
 
@@ -10,12 +10,16 @@ PLURAL = "flows"
 VIEWER_ROLE = "moorings:flow-viewer"
 HEARTBEAT_SECONDS = 5.0
 Verdict = Literal["allowed", "dropped", "audit"]
-"""audit: allowed, but it would be dropped if the audited policies were enforced"""
+"""The policies' decision. "audit" means that a flow was allowed, but would be dropped if the audited policies were enforced."""
 VERDICTS: tuple[Verdict, ...] = ("allowed", "dropped", "audit")
 
 
 class Peer(TypedDict):
-    """One end of a connection. services: those that select the destination pod and lead to its port, as NAMESPACE/NAME."""
+    """One end of a connection.
+
+    Attributes:
+        services: The Services that select the destination pod and lead to its port, as NAMESPACE/NAME.
+    """
 
     address: str
     port: int
@@ -27,7 +31,9 @@ class Peer(TypedDict):
 class Flow(TypedDict):
     """A new connection or a dropped packet that leaves (Egress) or enters (Ingress) a pod.
 
-    service: the Service whose address the source used, if this node translated it. policies: those that decided.
+    Attributes:
+        service: The Service whose address the source used, if this node translated it.
+        policies: The policies that decided the verdict.
     """
 
     kind: Literal["Flow"]
@@ -44,7 +50,7 @@ class Flow(TypedDict):
 
 
 class LeftOut(TypedDict):
-    """How many flows are missing from the stream. The kernel's rate limits also tell whose they were."""
+    """A record that counts flows missing from the stream. If the kernel's rate limits dropped them, it also says whose they were."""
 
     kind: Literal["LeftOut"]
     time: str
@@ -58,7 +64,7 @@ class LeftOut(TypedDict):
 
 
 class NodeStatus(TypedDict):
-    """A node reports its flows from now on, or it does not because of a problem."""
+    """A record that says that a node reports its flows from now on, or which problem prevents that."""
 
     kind: Literal["NodeStatus"]
     node: str
@@ -66,7 +72,7 @@ class NodeStatus(TypedDict):
 
 
 class Ready(TypedDict):
-    """Every node has answered or failed once. nodes: how many of them report."""
+    """A record that says that every node has answered or failed once, and counts the nodes that report flows."""
 
     kind: Literal["Ready"]
     nodes: int

@@ -1,4 +1,4 @@
-"""What a link of a lab does to packets."""
+"""The links of a lab can limit, delay and lose packets."""
 
 from __future__ import annotations
 
@@ -9,7 +9,15 @@ RATE_UNITS = {"Gbit": 10**9, "Mbit": 10**6, "kbit": 10**3, "bit": 1}
 
 @dataclass(frozen=True, slots=True)
 class LinkProperties:
-    """The properties of each direction; 0 means not set. mtu: bytes; rate: bits a second; delay, jitter: seconds; loss: percent."""
+    """The properties of each direction of a link. A value of 0 means not set.
+
+    Attributes:
+        mtu: The largest packet, in bytes.
+        rate: The bandwidth, in bits per second.
+        delay: The added delay, in seconds.
+        jitter: The variation of the delay, in seconds.
+        loss: The percentage of packets that are lost.
+    """
 
     mtu: int = 0
     rate: int = 0

@@ -1,4 +1,4 @@
-"""What a change takes away from named objects, and the guards that a user can waive. Pure."""
+"""These values describe what a change takes away from objects, and the guards that a user can waive. The module does no I/O."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class Waiver(StrEnum):
 
 
 class LossKind(StrEnum):
-    """What is lost, for programs that read a plan."""
+    """The category of a loss, for programs that read a plan."""
 
     ADDRESS = "address"
     ROUTE = "route"
@@ -58,7 +58,7 @@ class ObjectName(NamedTuple):
 
     @classmethod
     def of(cls, kind: str, obj: Object, detail: str = "") -> ObjectName:
-        """Name an object. The items of a list don't carry their kind."""
+        """Return the name of an object. The kind is passed separately, because the items of a list don't carry it."""
         return cls(kind, *key_of(obj), detail)
 
     def __str__(self) -> str:
@@ -79,7 +79,7 @@ class Loss:
     advice: str = ""
     waiver: Waiver | None = None
     unnamed: int = 0
-    """How many more objects there are"""
+    """The number of affected objects beyond those in `objects`."""
 
     @classmethod
     def from_json(cls, tree: Object) -> Loss:
@@ -89,7 +89,7 @@ class Loss:
         return cls(LossKind(tree["kind"]), tree["subject"], objects, tree["advice"], waiver, tree["count"] - len(objects))
 
     def to_json(self, limit: int | None = None) -> Object:
-        """Return the loss with at most so many of its objects."""
+        """Return the loss as a JSON tree that names at most `limit` objects."""
         return {
             "kind": self.kind.value,
             "subject": self.subject,
@@ -115,7 +115,7 @@ class Loss:
 
 @dataclass(frozen=True, slots=True)
 class Forecast:
-    """What reading the cluster tells about a change. A refusal is a reason why it can't succeed, with what to do."""
+    """The predicted effects of a change, found by reading the cluster. Each refusal says why it can't succeed, and what to do."""
 
     losses: Sequence[Loss] = ()
     refusals: Sequence[str] = ()

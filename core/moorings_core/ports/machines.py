@@ -1,4 +1,4 @@
-"""The section `machines` of the cluster file: what `moorings cluster create` installs a cluster on."""
+"""The section `machines` of the cluster file describes the machines on which `moorings cluster create` installs a cluster."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -6,16 +6,16 @@ from dataclasses import dataclass, field
 SERVER = "server"
 NODE = "node"
 MAX_NODE_NAME = 52
-"""With "system:node:" it has to fit into the common name of a certificate"""
+"""The longest node name that fits into a certificate's common name after "system:node:"."""
 POOL_LABEL = "moorings.dev/pool"
-"""Node label: the pool that the node's machine belongs to"""
+"""Node label: the pool that the node's machine belongs to."""
 SPOT_LABEL = "moorings.dev/spot"
-"""Node label, "true": the cloud may take the machine away at any time"""
+"""Node label, "true": the cloud may take the machine away at any time."""
 
 
 @dataclass(frozen=True, slots=True)
 class SshConfig:
-    """How machines are reached. An empty value leaves the choice to the user's SSH configuration."""
+    """The SSH settings for reaching machines. An empty value leaves the choice to the user's SSH configuration."""
 
     user: str = ""
     port: int = 0
@@ -26,9 +26,13 @@ class SshConfig:
 
 @dataclass(frozen=True, slots=True)
 class HostConfig:
-    """A host that exists already. address: what `ssh` is given, so an alias works too. name "": its host name.
+    """A host that exists already.
 
-    node_ip: the addresses by which other hosts reach it. taints: written as KEY[=VALUE]:EFFECT.
+    Attributes:
+        address: The destination that is passed to `ssh`, which may be an alias.
+        name: The node's name, or "" for the host name.
+        node_ip: The addresses at which other hosts reach it.
+        taints: The Node's taints, each as `KEY[=VALUE]:EFFECT`.
     """
 
     address: str
@@ -57,9 +61,12 @@ class PoolConfig:
 
 @dataclass(frozen=True, slots=True)
 class MachinesConfig:
-    """Either hosts or pools. allow_from: the ranges that a cloud's firewall admits to SSH and the API; parameters: the provisioner's.
+    """The machines of a cluster, given either as hosts or as pools.
 
-    restic: files of the user's machine that nodes get for backups of volumes, one for each architecture.
+    Attributes:
+        allow_from: The ranges that a cloud's firewall admits to SSH and the API.
+        parameters: The provisioner's parameters.
+        restic: The restic binaries on the user's machine, one for each architecture, that nodes get for backups of volumes.
     """
 
     ssh: SshConfig = field(default_factory=SshConfig)

@@ -1,4 +1,4 @@
-"""The network port: how pods get their interface (`Network`), and how other nodes' pods are reached (`Transport`).
+"""The network port gives pods their interfaces (`Network`), and carries their packets to other nodes (`Transport`).
 
 The wiring of a pod (veth, address, host route) is the same whatever the transport, and a transport only decides where packets
 for *other nodes'* pod ranges go. That is what makes transports exchangeable under running pods: see `swaps.network`.
@@ -42,7 +42,7 @@ RANGES = "moorings.dev/pod-ranges"
 CLAIMS = "moorings-pod-blocks"
 """The ConfigMap in kube-system that says which blocks of the pod CIDRs belong to which node, where nodes claim them as they need them."""
 TRIAL_PROTOCOL = 79
-"""rtm_protocol of the routes that `StandbyTransport.route_probes` creates. The agent deletes them."""
+"""The `rtm_protocol` of the routes that `StandbyTransport.route_probes` creates. The agent deletes them."""
 
 
 class NetworkError(MooringsError):
@@ -50,7 +50,7 @@ class NetworkError(MooringsError):
 
 
 class NotReady(NetworkError):
-    """It cannot be done yet, or not at the moment: try again."""
+    """The network can't serve the request at the moment. Try again later."""
 
 
 class Degraded(NetworkError):
@@ -58,11 +58,16 @@ class Degraded(NetworkError):
 
 
 class Unreachable(NetworkError):
-    """Some nodes can't be reached by this transport; for all others everything is done."""
+    """The transport can't reach some nodes, but has finished its work for all others."""
 
 
 class AttachmentKey(NamedTuple):
-    """The name of one attachment: a sandbox and its interface inside."""
+    """The identity of an attachment.
+
+    Attributes:
+        container_id: The sandbox's ID.
+        interface: The name of the interface inside the sandbox.
+    """
 
     container_id: str
     interface: str
@@ -70,7 +75,14 @@ class AttachmentKey(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class PortMapping:
-    """A port of the node that leads to the pod; host_ip "" is every address of the node."""
+    """A port of the node that is forwarded to a pod.
+
+    Attributes:
+        host_port: The port on the node.
+        container_port: The port in the pod.
+        protocol: The transport protocol, in lower case.
+        host_ip: The node's address to serve on, or "" for all.
+    """
 
     host_port: int
     container_port: int
@@ -80,7 +92,14 @@ class PortMapping:
 
 @dataclass(frozen=True, slots=True)
 class Bandwidth:
-    """Limits of traffic to (ingress) and from (egress) a pod: bits a second, and bits at once; 0: none."""
+    """The limits on a pod's traffic. A value of 0 means no limit.
+
+    Attributes:
+        ingress_rate: The bits per second to the pod.
+        ingress_burst: The bits that it may receive at once.
+        egress_rate: The bits per second from the pod.
+        egress_burst: The bits that it may send at once.
+    """
 
     ingress_rate: int = 0
     ingress_burst: int = 0
@@ -89,14 +108,26 @@ class Bandwidth:
 
 
 UNLIMITED = Bandwidth()
+"""The bandwidth of a pod without limits."""
 
 
 @dataclass(frozen=True, slots=True)
 class PodRequest:
-    """A sandbox that is to be wired. netns is the path of its network namespace; pod is "namespace/name" where known.
+    """A request to connect a pod's sandbox to the network.
 
-    addresses: what it must have; ranges: where its addresses have to be; mac: what its interface must have. Empty: any.
-    foreign: another plugin gave the addresses. wire False: another plugin wires it. network: the name of the CNI configuration.
+    Attributes:
+        key: The sandbox and its interface.
+        netns: The path of the sandbox's network namespace.
+        pod: The pod as "namespace/name", if known.
+        pod_uid: The pod's UID, if known.
+        ports: The node's ports to forward to it.
+        bandwidth: The limits on its traffic.
+        addresses: The addresses that it must get. If empty, any will do.
+        ranges: The ranges that its addresses must be in. If empty, any will do.
+        mac: The MAC address that its interface must get. If empty, any will do.
+        foreign: Whether another plugin allocated the addresses.
+        wire: Whether to create the interface and routes. If false, another plugin does that.
+        network: The name of the CNI configuration.
     """
 
     key: AttachmentKey
@@ -115,10 +146,25 @@ class PodRequest:
 
 @dataclass(frozen=True, slots=True)
 class Attachment:
-    """A wired sandbox. addresses are host addresses ("10.64.1.5"), IPv4 first; gateways in the same order.
+    """A sandbox's connection to the network.
 
-    host_link "": it has addresses only, another plugin wires it. foreign: another plugin gave the addresses.
-    network: the name of the CNI configuration that it belongs to; "" where an earlier version has not written it down.
+    Attributes:
+        key: The sandbox and its interface.
+        netns: The path of the sandbox's network namespace.
+        addresses: The pod's addresses without a prefix length, such as "10.64.1.5", with IPv4 first.
+        gateways: The gateway for each address.
+        mac: The MAC address of the pod's interface.
+        mtu: The MTU of the pod's interface.
+        host_link: The name of the veth's end on the node, or "" if another plugin creates the interface.
+        host_mac: The MAC address of that end.
+        index: The interface index of that end.
+        slot: The position of the pod's addresses in the node's pod ranges.
+        pod: The pod as "namespace/name", if known.
+        pod_uid: The pod's UID, if known.
+        ports: The node's ports that are forwarded to it.
+        bandwidth: The limits on its traffic.
+        foreign: Whether another plugin allocated the addresses.
+        network: The name of the CNI configuration, or "" if an earlier version did not record it.
     """
 
     key: AttachmentKey
@@ -140,62 +186,88 @@ class Attachment:
 
 
 class Network(Protocol):
-    """What the CNI verbs need. Safe for concurrent calls with different keys."""
+    """The operations behind the CNI verbs. They must be safe for concurrent calls with different keys."""
 
     @property
     def ranges(self) -> Sequence[str]:
-        """The ranges that addresses are given from."""
+        """The ranges from which pods' addresses are allocated."""
 
     async def status(self) -> None:
-        """Return when `attach` can be served. Raises NotReady (no range, no address left) or Degraded."""
+        """Check that `attach` can be served.
+
+        Raises:
+            NotReady: The node has no range, or no free address.
+            Degraded: Running pods have lost connectivity.
+        """
 
     async def attach(self, pod: PodRequest) -> Attachment:
-        """Wire a sandbox. Raises NetworkError; then nothing is left behind. Wiring the same key twice is an error."""
+        """Connect a sandbox to the network.
+
+        Raises:
+            NetworkError: The key is attached already, or the attempt failed. A failed call leaves nothing behind.
+        """
 
     async def detach(self, key: AttachmentKey) -> None:
-        """Undo `attach`, whatever is left of it: no netns, no interface and an unknown key are all fine."""
+        """Remove whatever is left of an attachment. A missing namespace, a missing interface and an unknown key are not errors."""
 
     async def check(self, key: AttachmentKey) -> Attachment:
-        """Return the attachment when everything of it is as made. Raises NetworkError that names what differs."""
+        """Verify that an attachment is still as it was created, and return it.
+
+        Raises:
+            NetworkError: Something differs. The message says what.
+        """
 
     async def collect(self, network: str, valid: Collection[AttachmentKey]) -> None:
-        """Detach every attachment to a network that is not in valid; one whose network is not known stays."""
+        """Detach all attachments of the named CNI configuration except those in `valid`. Those of an unknown configuration stay."""
 
 
 @dataclass(frozen=True, slots=True)
 class Peer:
-    """A node as its peers see it: InternalIPs (IPv4 first), pod ranges, annotations."""
+    """A node as a transport sees it.
+
+    Attributes:
+        name: The Node's name.
+        addresses: The Node's InternalIPs, with IPv4 first.
+        pod_cidrs: The ranges of its pods' addresses.
+        annotations: The Node's annotations.
+        foreign: Whether it has never announced a transport, and so may have no tunnel endpoint.
+        live: Whether its agent renews its lease.
+        labels: The Node's labels, set only for the local node. `accept` and `carry` are called when they change.
+        site: Its site, or "" for the main one. Nodes of one site reach each other by their InternalIPs.
+        behind_nat: Whether nodes of other sites are unable to open connections to it.
+        external_addresses: The Node's ExternalIPs.
+    """
 
     name: str
     addresses: tuple[str, ...]
     pod_cidrs: tuple[str, ...]
     annotations: Mapping[str, str] = field(default_factory=dict)
     foreign: bool = False
-    """It has never announced a transport, so it may have no tunnel end"""
     live: bool = True
-    """Its agent renews its lease"""
     labels: Mapping[str, str] = field(default_factory=dict)
-    """Only the own node has them; `accept` and `carry` are called when they change"""
     site: str = ""
-    """Nodes of one site reach each other by their InternalIPs; "" is the main site"""
     behind_nat: bool = False
-    """Nodes of other sites can't open connections to it"""
     external_addresses: tuple[str, ...] = ()
-    """Its ExternalIPs"""
 
 
 class PeerChange(NamedTuple):
-    """Some peers before and after a change, each in the order of all peers. No other peer shares an address, range or MAC with them."""
+    """A change to some peers. No other peer shares an address, range or MAC with them.
+
+    Attributes:
+        before: Their old state, ordered as in the list of all peers.
+        after: Their new state, ordered likewise.
+    """
 
     before: Sequence[Peer] = ()
     after: Sequence[Peer] = ()
 
 
 class Transport(Protocol):
-    """A way to the pods of other nodes. All methods are level-triggered: called again with the same input they change nothing.
+    """A way to carry packets to the pods of other nodes.
 
-    The life of a transport on a node is accept, carry, withdraw; make before break across nodes is the caller's.
-    The network between nodes has to carry pods' addresses, unless it is a `TunnelTransport`.
+    A node calls `accept`, then `carry`, and finally `withdraw`; `own` is always the local node. Repeating a call with the same input must
+    change nothing. The caller orders the steps across nodes, so that a new path works before the old one is removed. The network between
+    nodes has to route pods' addresses, unless this is a `TunnelTransport`.
     """
 
     @property
@@ -203,40 +275,51 @@ class Transport(Protocol):
         """The name in the cluster file."""
 
     def overhead(self, addresses: Sequence[str]) -> int:
-        """Return the bytes that it takes from the MTU of the link between nodes with such addresses."""
+        """Return how many bytes of the link's MTU the transport uses between nodes with such addresses."""
 
     async def accept(self, own: Peer, peers: Sequence[Peer]) -> None:
-        """Make packets that peers send by this transport arrive at pods, without sending by it.
+        """Deliver to local pods the packets that peers send by this transport, without sending by it.
 
-        Raises NetworkError, also where no interface of this node has one of its own addresses, and Unreachable for single peers.
+        Raises:
+            NetworkError: The setup failed, for example because no local interface has one of the node's addresses.
+            Unreachable: Only some peers could not be set up.
         """
 
     async def carry(self, own: Peer, peers: Sequence[Peer]) -> None:
-        """Send to the pods of exactly these peers by this transport, taking each route over from whatever held it.
+        """Send to the pods of exactly these peers by this transport.
 
-        There is no moment without a route. What belongs to nodes that are no peers any more is removed. Raises NetworkError, and
-        Unreachable for single peers.
+        Replace existing routes without a gap, whoever created them, and remove the state of nodes that are no longer peers.
+
+        Raises:
+            NetworkError: The setup failed.
+            Unreachable: Only some peers could not be set up.
         """
 
     async def withdraw(self) -> None:
-        """Remove everything that only this transport needs. Fine when there is nothing."""
+        """Remove everything that only this transport needs, if anything is left."""
 
 
 @runtime_checkable
 class IncrementalTransport(Transport, Protocol):
-    """A transport that can follow a few peers without a look at the others. Any other gets `accept` and `carry` at each change."""
+    """A transport that can update a few peers without reading the rest. Other transports get `accept` and `carry` at each change."""
 
     async def change_peers(self, change: PeerChange, *, carries: bool) -> bool:
-        """Do what `accept` and, if it carries, `carry` would do about a change of peers; return False where it needs these calls.
+        """Apply a change of peers as `accept` would, or return False to ask for full calls of `accept` and `carry`.
 
-        It comes only after they went well or raised Unreachable, with the same own node. They still come periodically, and after this
-        has raised another error. Like them, it raises Unreachable while any peer is, in the change or not.
+        This is called only after those methods succeeded or raised `Unreachable`, with the same local node. They are still called
+        periodically, and after this method raises any other error.
+
+        Args:
+            carries: Whether the node sends by this transport, so that the work of `carry` is needed too.
+
+        Raises:
+            Unreachable: A peer can't be reached, whether or not it is part of the change.
         """
 
 
 @runtime_checkable
 class SelectiveTransport(Transport, Protocol):
-    """A transport that says what it reads of its own Node. For any other, a change of any annotation is a change of the own node."""
+    """A transport that declares which annotations of the local Node it reads. For others, any changed annotation counts as a change."""
 
     @property
     def own_annotations(self) -> Collection[str]:
@@ -254,21 +337,22 @@ class AnnouncingTransport(Transport, Protocol):
 
 @runtime_checkable
 class EncryptingTransport(Transport, Protocol):
-    """A transport that encrypts. A node that is to send by it never falls back on another one because of what peers accept."""
+    """A transport that can encrypt. A node that should send by it never falls back to another because of what its peers accept."""
 
     @property
     def encrypts(self) -> bool:
-        """Whether it does."""
+        """Whether the transport encrypts traffic between nodes."""
 
 
 @runtime_checkable
 class TunnelTransport(Transport, Protocol):
-    """A transport that wraps packets."""
+    """A transport that encapsulates packets."""
 
     def tunnelled(self, own: Peer, peers: Sequence[Peer]) -> frozenset[str]:
-        """Return the nodes' own addresses to which it leads pods' packets; to all others they leave under this node's address.
+        """Return the node addresses that pods reach through the tunnel. Packets to all others leave with this node's address.
 
-        peers: all, or one side of a `PeerChange`.
+        Args:
+            peers: All peers, or one side of a `PeerChange`.
         """
 
 
@@ -276,7 +360,7 @@ class TunnelTransport(Transport, Protocol):
 class StandbyTransport(Transport, Protocol):
     """A transport that can run with two sets of parameters, and can be probed before it carries pod traffic.
 
-    Any other gets new parameters in one step, at the switch, and is probed only after that.
+    Any other transport gets new parameters in one step, at the switch, and is probed only after that.
     """
 
     @property
@@ -290,9 +374,13 @@ class StandbyTransport(Transport, Protocol):
         """
 
     async def route_probes(self, own: Peer, targets: Mapping[str, Peer]) -> None:
-        """Route single addresses of peers' pod ranges as `carry` would, with TRIAL_PROTOCOL. Raises NetworkError.
+        """Route single addresses as `carry` would, but with `TRIAL_PROTOCOL`. Another instance may have done the `accept`.
 
-        Another instance may have done the `accept`.
+        Args:
+            targets: The addresses to route, each with the peer whose pod range contains it.
+
+        Raises:
+            NetworkError: The routes can't be created.
         """
 
 
@@ -304,13 +392,25 @@ class ReconfigurableNetwork(Protocol):
     """
 
     def check_change(self, source: NetworkConfig, target: NetworkConfig) -> None:
-        """Raise NetworkError if running pods can't follow a change. Blocks."""
+        """Check that the configuration can change from `source` to `target`. This blocks.
+
+        Raises:
+            NetworkError: Running pods can't follow the change.
+        """
 
     async def configure(self, active: NetworkConfig, standby: Sequence[NetworkConfig]) -> None:
-        """Return once pods send packets that fit all configurations, and receive those of any. Raises NetworkError."""
+        """Apply a swap's configurations, and wait until pods send packets that fit all of them and receive those of any.
+
+        Raises:
+            NetworkError: The configurations can't be applied.
+        """
 
     def pod_mtu(self, config: NetworkConfig) -> int:
-        """Return the MTU that pods have with a configuration. Blocks. Raises NetworkError."""
+        """Return the MTU that pods have with a configuration. This blocks.
+
+        Raises:
+            NetworkError: The MTU can't be determined.
+        """
 
 
 @runtime_checkable
@@ -330,10 +430,18 @@ class YieldingNetwork(ReconfigurableNetwork, Component, Protocol):
     """A component that wires pods and can be swapped to and from a foreign CNI plugin."""
 
     def check_sharing(self) -> None:
-        """Raise NetworkError if its parameters rule that out. Blocks."""
+        """Check that the component can share the node with a foreign CNI plugin. This blocks.
+
+        Raises:
+            NetworkError: Its parameters rule that out.
+        """
 
     def share_node(self, *, wires_pods: bool) -> None:
-        """Keep out of a foreign plugin's way, and have the runtime call either this one or that one. May come before `run`."""
+        """Start to share the node with a foreign CNI plugin, without disturbing it. This may be called before `run`.
+
+        Args:
+            wires_pods: Whether the runtime should call this component for new pods, rather than the foreign plugin.
+        """
 
 
 @runtime_checkable
@@ -341,7 +449,7 @@ class ExternalNetwork(Component, Protocol):
     """The component of the backend `external`."""
 
     def replaces_own_network(self) -> bool:
-        """Whether the runtime still has the configuration of moorings."""
+        """Return whether the runtime still has moorings' own CNI configuration."""
 
     def missing(self) -> str:
         """Return what the foreign plugin lacks on this node, or ""."""
@@ -352,10 +460,10 @@ class ExternalNetwork(Component, Protocol):
 
 @runtime_checkable
 class NetworkBackend(Protocol):
-    """A network backend that a running cluster can be swapped to and from; one without `transport` is a network of its own."""
+    """A network backend that a running cluster can be swapped to and from. A backend without `transport` is a self-contained network."""
 
     def create(self, context: NodeContext, parameters: Mapping[str, Any], /) -> Component:
         """Return the component that wires pods: the node's CNI server, the same one for all transports of a package."""
 
     def transport(self, context: NodeContext, parameters: Mapping[str, Any], /) -> Transport:
-        """Return the way to other nodes. Touches nothing yet."""
+        """Return the backend's transport, without changing anything on the node."""

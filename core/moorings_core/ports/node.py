@@ -1,4 +1,4 @@
-"""What a backend that runs on a node is given."""
+"""A backend that runs on a node is given a `NodeContext`."""
 
 from dataclasses import dataclass
 from pathlib import Path
@@ -9,20 +9,27 @@ from .cluster import ClusterConfig
 from .runtime import CniDirectories
 
 RECLAIMED = "reclaimed.moorings.dev/"
-"""The prefix of the extended resources that a node with over-commit publishes"""
+"""The prefix of the extended resources that a node with over-commit publishes."""
 FOLLOWS_SWAPS = "MooringsBackendSwap"
-"""Declared feature of a Node whose agent reports the stages of BackendSwaps"""
+"""Declared feature of a Node whose agent reports the stages of BackendSwaps."""
 READS_PASSWORDS = "moorings.dev/reads-passwords"
-"""Node annotation, "true": the agent reads passwords of the cluster file in the Secret kube-system/moorings"""
+"""Node annotation, "true": the agent reads passwords of the cluster file in the Secret kube-system/moorings."""
 
 
 @dataclass(frozen=True, slots=True)
 class NodeContext:
-    """The node a component runs on.
+    """The node that a component runs on.
 
-    root outlives a reboot, run does not; both are the node's own. addresses are the node's InternalIPs, IPv4 first.
-    cgroup is the node's own, below each hierarchy: "" is the root, as on a host of its own. cni: where the node's runtime looks for
-    CNI, None where it does not say. kubelet: root under the name that the kubelet's directory has, where the node has that.
+    Attributes:
+        name: The Node's name.
+        addresses: The Node's InternalIPs, with IPv4 first.
+        client: The component's client of the API.
+        config: The cluster file.
+        root: The node's own directory for state that survives a reboot.
+        run: The node's own directory for state that does not.
+        cgroup: The node's cgroup within each hierarchy. "" is the root, as on a dedicated host.
+        cni: Where the runtime looks for CNI files, or None if it does not say.
+        kubelet: The path at which `root` also appears as the kubelet's directory, if it does.
     """
 
     name: str
@@ -37,9 +44,9 @@ class NodeContext:
 
     @property
     def sockets(self) -> Path:
-        """Where plugins/ and plugins_registry/ are: root, by its shorter name, as a socket's path has some 100 bytes at most."""
+        """The parent of plugins/ and plugins_registry/. It is `root` by its shorter path, as socket paths hold only about 100 bytes."""
         return self.kubelet or self.root
 
 
 NodeComponent = Component
-"""A part of the agent: network, proxy, DNS, storage, cloud, addons"""
+"""A part of the agent: network, proxy, DNS, storage, cloud, addons."""

@@ -1,4 +1,4 @@
-"""Kubernetes objects as every component sees them: JSON trees, named by a resource and a key."""
+"""Components handle Kubernetes objects as JSON trees, each identified by a resource and a key."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -9,7 +9,12 @@ Object = dict[str, Any]
 
 
 class Key(NamedTuple):
-    """The name of an object within its resource; namespace is "" for cluster-scoped ones."""
+    """The identity of an object within its resource.
+
+    Attributes:
+        namespace: Its namespace, or "" if it is cluster-scoped.
+        name: Its name.
+    """
 
     namespace: str
     name: str
@@ -20,7 +25,15 @@ class Key(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Resource:
-    """A served resource, e.g. `Resource("apps", "v1", "deployments", "Deployment", True)`."""
+    """A type of object that the API serves, such as `Resource("apps", "v1", "deployments", "Deployment", True)`.
+
+    Attributes:
+        group: The API group, or "" for the core group.
+        version: The version within that group.
+        plural: The resource's name in URLs.
+        kind: The `kind` of its objects.
+        namespaced: Whether its objects belong to namespaces.
+    """
 
     group: str
     version: str
@@ -123,6 +136,6 @@ def condition_of(obj: Object, kind: str) -> Object | None:
 
 
 def condition_status(obj: Object, kind: str) -> str:
-    """Return "True", "False" or "Unknown"; "" if the object lacks the condition."""
+    """Return the status of the condition of a type: "True", "False", "Unknown", or "" if the object lacks it."""
     status: str = (condition_of(obj, kind) or {}).get("status", "")
     return status

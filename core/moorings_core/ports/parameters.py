@@ -1,4 +1,4 @@
-"""What a backend says of itself before it is chosen: its parameters, its capabilities, and what it needs of a machine.
+"""A backend declares its parameters, its capabilities and its needs, so that they are known before it is chosen.
 
 A `Declaration` is found by the entry point PORT.NAME of the group `moorings.backends`, and names the backend, so that reading a cluster
 file imports none. The two may also be registered apart, under NAME in `moorings.PORT.parameters` and `moorings.PORT`. A backend without a
@@ -16,36 +16,45 @@ from .shapes import Shape
 
 T = TypeVar("T")
 Check = Callable[[Any], str]
-"""Returns "" for a value that works, else what was expected"""
+"""A function that returns "" for a valid value, and otherwise describes what was expected."""
 
 
 class Capability(StrEnum):
     """Something that workloads may rely on. A plan names the objects that lose it when the next backend lacks it."""
 
     ENCRYPTION = "encryption"
-    """Network: of the traffic between nodes. Storage: of the volumes."""
+    """A network encrypts the traffic between nodes, or a storage backend encrypts its volumes."""
     NETWORK_POLICIES = "network policies"
+    """A network enforces NetworkPolicies."""
     EGRESS_ADDRESSES = "egress addresses"
+    """A namespace's pods can have fixed source addresses outside the cluster."""
     LOAD_BALANCERS = "load balancers"
+    """A cloud serves Services of type LoadBalancer."""
     ROUTES = "routes"
-    """Cloud: to the nodes' pod ranges. Gateway: Ingresses and the Gateway API's routes."""
+    """A cloud routes the nodes' pod ranges, or a gateway serves Ingresses and the Gateway API's routes."""
     SNAPSHOTS = "snapshots"
+    """A storage backend takes snapshots of volumes."""
     GROUP_SNAPSHOTS = "group snapshots"
+    """A storage backend takes snapshots of several volumes together."""
     GROWTH = "growth"
+    """Volumes can be expanded."""
     BLOCK_VOLUMES = "block volumes"
+    """Pods can use volumes as raw block devices."""
     SHARED_VOLUMES = "shared volumes"
     """Several nodes can mount a volume's file system at once. Sharing only raw block devices does not count."""
     DURABILITY = "durability"
-    """Store: objects survive a restart."""
+    """A store keeps its objects across a restart."""
 
 
 @dataclass(frozen=True, slots=True)
 class SecretUse:
-    """How a storage driver gets the Secret that a parameter names as NAMESPACE/NAME: in the field `secrets` of CSI calls.
+    """The CSI calls that pass a Secret to a storage driver, in their field `secrets`. A parameter names it as NAMESPACE/NAME.
 
-    calls: KIND of the StorageClass' parameters csi.storage.k8s.io/KIND-secret-name, such as "provisioner" or "node-stage". A call has
-    one Secret: that of the first parameter that lists it. keys: those that the Secret must have, for the advice when it is missing.
-    only_if: a parameter of the class that has to be true.
+    Attributes:
+        calls: Each KIND of the StorageClass parameters `csi.storage.k8s.io/KIND-secret-name`, such as "provisioner" or "node-stage". A call
+            gets only one Secret, that of the first parameter that lists the call.
+        keys: The keys that the Secret must have, for the advice when it is missing.
+        only_if: A parameter of the class that must be true for the Secret to be passed.
     """
 
     calls: Sequence[str]
@@ -55,13 +64,22 @@ class SecretUse:
 
 @dataclass(frozen=True, slots=True)
 class Parameter:
-    """A parameter. type: in words, as users read it ("true or false", "amount such as 2Gi"); default: as it is written in the file.
+    """The declaration of one parameter of a backend.
 
-    check judges the value as YAML gives it. required: the backend works only with it. shared: a node runs the backend once, with the value
-    of its first entry in `storage`, whatever the others say. in_class: of storage backends: the StorageClass has it as well.
-    live: a shared parameter that may change while the driver has volumes. secret: of storage backends: it names a Secret.
-    shape: its type at every depth. only_with: another parameter, without which this one has no effect.
-    inherited: of storage backends: the value of the first entry holds for every StorageClass that has none of its own.
+    Attributes:
+        name: Its key under `parameters` in the cluster file.
+        type: Its type in words for users, such as "true or false" or "amount such as 2Gi".
+        meaning: Its description for users.
+        default: Its default, written as in the cluster file.
+        check: A function that validates the value as YAML gives it.
+        required: Whether the backend works only with it.
+        shared: Whether the backend's first entry in `storage` sets it for all entries, because a node runs the backend once.
+        in_class: For storage, whether the StorageClass has the parameter too.
+        live: Whether a shared parameter may change while the driver has volumes.
+        secret: For storage, how the driver gets the Secret that the parameter names.
+        shape: Its type, including the types of nested values.
+        only_with: Another parameter, without which this one has no effect.
+        inherited: For storage, whether the first entry's value applies to every StorageClass without its own.
     """
 
     name: str
@@ -81,27 +99,30 @@ class Parameter:
 
 @dataclass(frozen=True, slots=True)
 class Declaration:
-    """All parameters of a backend, and what it is in a few words.
+    """The description of a backend, which moorings can read without importing the backend.
 
-    The rules are those of a ClusterRole ({"apiGroups": [""], "resources": ["configmaps"], "verbs": ["get"]}): what an addon's component
-    beside the API server may do, and what those on nodes may do beyond what every node may. The latter holds for all nodes.
-
-    csi_driver: of a storage backend: the fields of its CSIDriver's spec that differ from those of volumes on one node.
-    fences: a storage backend after whose ControllerUnpublishVolume a node can't write, even if it runs: pods leave lost nodes at once.
-    initializes_nodes: a cloud that tells Nodes their machine and zone. They register with a taint that keeps pods away until then.
-    filters_pods: a network that enforces NetworkPolicies, and keeps pods from the metadata service without the parameter cloudMetadata.
-    takes_driver_name: a storage backend that registers under the name in its parameter `driver`.
-    lab_defaults: of a gateway: the parameters that it has in a lab unless the cluster file says otherwise.
-    routed_outside_if: of a network: the parameter with which it needs the cloud's routes to the nodes' pod ranges.
-    address_pools: of a cloud: the parameter that lists its pools of addresses, which should not overlap the cluster's ranges.
-    election_leases: of a cloud: a prefix; nodes may take the Leases in kube-system that are named by it and a Service's UID.
-    located_by: of a cloud: the parameters that say where its resources are. With other values it would not find them.
-    controller_in_server: a storage backend whose CSI controller service runs in the server, see `storage`.
-    capabilities: returns what the backend offers with the given parameters. Without it, nothing is known about that. What depends on
-    the host counts only if the parameters guarantee it.
-    needs: all that it may need of a machine; each says for which parameters.
-    implementation: in the group `moorings.backends`: the backend, as "module" or "module:attribute".
-    real_root_for: what it uses that a user namespace lacks, such as "loop devices". Rootless labs refuse it with these words.
+    Attributes:
+        parameters: All parameters that it takes.
+        meaning: What it is, in a few words.
+        server_rules: The permissions of an addon's component beside the API server, as ClusterRole rules such as `{"apiGroups": [""],
+            "resources": ["configmaps"], "verbs": ["get"]}`.
+        node_rules: The additional permissions of its components on nodes, in the same form. All nodes get them.
+        csi_driver: For storage, the fields of its CSIDriver's spec that differ from those for node-local volumes.
+        initializes_nodes: Whether a cloud sets Nodes' machine and zone. They register with a taint that keeps pods away until then.
+        filters_pods: Whether a network enforces NetworkPolicies, and blocks the metadata service unless `cloudMetadata` is set.
+        lab_defaults: For a gateway, its default parameters in a lab.
+        routed_outside_if: For a network, the parameter that makes it need the cloud's routes to the nodes' pod ranges.
+        takes_driver_name: Whether a storage backend registers under the name in its parameter `driver`.
+        address_pools: For a cloud, the parameter that lists its address pools, which should not overlap the cluster's ranges.
+        election_leases: For a cloud, a prefix. Nodes may take the Leases in kube-system that are named by it and a Service's UID.
+        located_by: For a cloud, the parameters that locate its resources. With other values, it would not find them.
+        fences: Whether ControllerUnpublishVolume stops even a running node from writing. If so, pods leave lost nodes at once.
+        controller_in_server: Whether a storage backend's CSI controller service runs in the server (see `storage`).
+        capabilities: A function that returns what the backend offers with the given parameters, or None if that is unknown. A capability
+            that depends on the host counts only if the parameters guarantee it.
+        needs: Everything that it may need of a machine. Each need says for which parameters it applies.
+        implementation: The backend as "module" or "module:attribute", for a declaration in the group `moorings.backends`.
+        real_root_for: What it uses that a user namespace lacks, such as "loop devices". Rootless labs refuse it with these words.
     """
 
     parameters: Sequence[Parameter] = ()
@@ -126,5 +147,5 @@ class Declaration:
 
 
 def always(*items: T) -> Callable[[Mapping[str, Any]], Sequence[T]]:
-    """Return a function for a `Declaration` whose result does not depend on the parameters."""
+    """Return a function that gives these items for any parameters, as in `capabilities=always(Capability.SNAPSHOTS)`."""
     return lambda _parameters: items

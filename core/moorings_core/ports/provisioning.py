@@ -1,4 +1,4 @@
-"""The provisioning port: a cloud creates the network and the machines of a cluster, for `moorings cluster` and `moorings apply`.
+"""The provisioning port creates a cluster's network and machines in a cloud, for `moorings cluster` and `moorings apply`.
 
 An entry point of the group `moorings.provisioner`, named as the cloud backend is, names a module with the functions of
 `ProvisionerBackend`. `moorings.provisioner.parameters` declares what `machines.parameters` takes.
@@ -23,11 +23,11 @@ from .findings import Finding
 from .machines import PoolConfig
 
 DEFAULT_USER = "moorings"
-"""The user that is created on machines if the cluster file names none"""
+"""The user that is created on machines if the cluster file names none."""
 ACCOUNT_RESTRICTED = "the cloud has restricted this account"
-"""Part of an error that only the vendor can cure. `moorings check` stops waiting for a Service that has it in a condition"""
+"""Part of an error that only the vendor can cure. `moorings check` stops waiting for a Service that has it in a condition."""
 TRIAL_MARK = "acce97a9ce00"
-"""The end of every trial's UID. All resources carry the UID, so any workstation can tell them from a user's cluster of that name"""
+"""The suffix of every trial cluster's UID, by which any workstation can tell its resources from a user's cluster of the same name."""
 
 
 def is_trial(uid: str) -> bool:
@@ -45,9 +45,13 @@ class HostKeysUnavailable(MooringsError):
 
 @dataclass(frozen=True, slots=True)
 class ProvisioningContext:
-    """The cluster that a provisioner works for. Its name is `config.name`; uid becomes the UID of the namespace kube-system.
+    """The cluster that a provisioner works for.
 
-    public_key: a line of authorized_keys for ssh_user; "" where no machine will be created (a dry run, or deletion).
+    Attributes:
+        config: The cluster file, which includes the cluster's name.
+        uid: The cluster's UID, which becomes that of the namespace kube-system.
+        ssh_user: The user to create on machines.
+        public_key: A line of authorized_keys for `ssh_user`, or "" if no machine will be created, as in a dry run or a deletion.
     """
 
     config: ClusterConfig
@@ -57,20 +61,31 @@ class ProvisioningContext:
 
 
 class MachineState(StrEnum):
-    """Machines that are gone for good, such as EC2's terminated instances, are not listed at all."""
+    """The state of a machine. Machines that are gone for good, such as EC2's terminated instances, are not listed at all."""
 
     STARTING = "starting"
+    """The machine is being created or started."""
     RUNNING = "running"
+    """The machine has started."""
     STOPPED = "stopped"
-    """or stopping, suspended, preempted"""
+    """The machine is stopped, stopping, suspended or preempted."""
     DELETING = "deleting"
+    """The machine is being deleted."""
 
 
 @dataclass(frozen=True, slots=True)
 class Machine:
-    """A machine of the cluster. name: also its Node's. roles: those of its pool when it was created, kept in its labels.
+    """A machine of the cluster.
 
-    external_address "": SSH and kubectl use the internal one, through the user's jump host or VPN.
+    Attributes:
+        name: The name of both the machine and its Node.
+        pool: The name of its pool.
+        roles: The roles that its pool had when it was created, which are kept in its labels.
+        zone: The zone that it runs in.
+        state: Its current state.
+        provider_id: Its Node's `spec.providerID`.
+        internal_address: Its address in the cluster's network.
+        external_address: Its public address. If empty, SSH and kubectl use the internal one, through the user's jump host or VPN.
     """
 
     name: str
@@ -85,13 +100,19 @@ class Machine:
 
 @dataclass(frozen=True, slots=True)
 class CloudResource:
-    """Something in the cloud, for people to read. kind: in the cloud's words, e.g. "firewall rule"; detail: e.g. "100 GiB, us-east1-b"."""
+    """A description of a cloud resource, for people to read.
+
+    Attributes:
+        kind: The cloud's term for it, such as "firewall rule".
+        name: Its name in the cloud.
+        detail: Further facts, such as "100 GiB, us-east1-b".
+        action: What would be done to it, in the result of `Provisioner.plan`.
+    """
 
     kind: str
     name: str
     detail: str = ""
     action: Literal["create", "update", "delete"] = field(default="create", compare=False)
-    """In the result of `Provisioner.plan`: what would be done to it"""
 
     def __str__(self) -> str:
         return f"{self.kind} {self.name}" + (f" ({self.detail})" if self.detail else "")
@@ -99,11 +120,13 @@ class CloudResource:
 
 @dataclass(frozen=True, slots=True)
 class ClusterSettings:
-    """What the running cluster must know of its infrastructure. Values in the user's file take precedence.
+    """The settings that tell a running cluster about its infrastructure. Values in the user's file take precedence.
 
-    cloud: defaults of `cloud.parameters`; storage: defaults of `parameters` in the entries of `storage` whose backend is this cloud.
-    cloud_section: replaces the section `cloud`, for a cluster that is not to call the cloud that has created its machines.
-    creator_only: names in `cloud.parameters` that servers don't get, such as the path of a key file on the user's machine.
+    Attributes:
+        cloud: Defaults for `cloud.parameters`.
+        storage: Defaults for `parameters` in the entries of `storage` whose backend is this cloud.
+        cloud_section: A replacement for the section `cloud`, for a cluster that must not call the cloud that created its machines.
+        creator_only: The names in `cloud.parameters` that servers don't get, such as the path of a key file on the user's machine.
     """
 
     cloud: Mapping[str, object] = field(default_factory=dict)
@@ -113,16 +136,19 @@ class ClusterSettings:
 
 
 class Provisioner(Protocol):
-    """One cluster's infrastructure. It touches only what carries the cluster's UID, and refuses a foreign resource of the same name."""
+    """The interface for managing one cluster's infrastructure.
+
+    It touches only resources that carry the cluster's UID, and refuses a foreign resource of the same name.
+    """
 
     def plan(self) -> Sequence[CloudResource]:
         """Check the file against the cloud, and return what `ensure_infrastructure` would create or change. Changes nothing."""
 
     def ensure_infrastructure(self) -> ClusterSettings:
-        """Create or correct all that machines need: network, firewall, identity. Changes nothing if it is as the file says."""
+        """Create or correct the network, firewall and identity that machines need. Whatever matches the cluster file stays unchanged."""
 
     def settings(self) -> ClusterSettings:
-        """Return what `ensure_infrastructure` has returned. Changes nothing."""
+        """Return the same settings as `ensure_infrastructure`, without changing anything."""
 
     def default_zones(self) -> Sequence[str]:
         """Return the zones of a pool that names none: at least one, always in the same order."""
@@ -131,21 +157,31 @@ class Provisioner(Protocol):
         """Return the cluster's machines in all zones, also those of pools that the file no longer has."""
 
     def create_machine(self, name: str, pool: PoolConfig, zone: str) -> Machine:
-        """Return the machine once it runs and has its addresses. One that exists is taken, and started if it is stopped.
+        """Create a machine, and return it once it runs and has its addresses.
 
-        The name of a deleted machine may be used again. Raises ZoneExhausted.
+        An existing machine of that name is reused, and started if it is stopped. The name of a deleted machine may be used again.
+
+        Raises:
+            ZoneExhausted: The zone can't provide the machine now.
         """
 
     def host_keys(self, machine: Machine) -> Sequence[str]:
-        """Return its public SSH host keys as "TYPE BASE64", from the cloud's API; none while it has not published them yet."""
+        """Return a machine's public SSH host keys as "TYPE BASE64" from the cloud's API, or none until it has published them.
+
+        Raises:
+            HostKeysUnavailable: The API is throttled or has not answered.
+        """
 
     def delete_machine(self, machine: Machine) -> None:
-        """Delete it with its boot disk, and return when it is gone. Data disks stay. It may be gone already."""
+        """Delete a machine and its boot disk if they still exist, and wait until they are gone. Data disks are kept."""
 
     def destroy(self, *, delete_disks: bool) -> None:
-        """Delete what is left once the machines are gone: load balancers and routes that the cluster made, then the infrastructure.
+        """Delete the cluster's load balancers and routes, and then its infrastructure. The machines are gone by then.
 
-        Data disks and their snapshots go only with delete_disks. `find_cluster` finds the UID until the last resource is gone.
+        `find_cluster` must find the UID until the last resource is gone.
+
+        Args:
+            delete_disks: Whether to delete data disks and their snapshots too.
         """
 
     def resources(self) -> Sequence[CloudResource]:
@@ -154,13 +190,13 @@ class Provisioner(Protocol):
 
 @runtime_checkable
 class AsksAccount(Protocol):
-    """A provisioner that can tell in advance whether new machines are possible. `new` has the pool of each, so pools may repeat."""
+    """A provisioner that can tell in advance whether machines can be created. `new` lists each machine's pool, so pools may repeat."""
 
     def ask_account(self, new: Sequence[PoolConfig]) -> Sequence[Finding]:
         """Return whether the account allows these machines and their infrastructure. What can't be asked is skipped. Changes nothing."""
 
     def billed(self, new: Sequence[PoolConfig]) -> Sequence[str]:
-        """Return one entry, such as "machine e2-small", for each resource that they add to the bill. Changes nothing."""
+        """Return an entry, such as "machine e2-small", for each resource that the new machines add to the bill. Changes nothing."""
 
 
 @runtime_checkable
@@ -168,7 +204,7 @@ class EnablesApis(Protocol):
     """A provisioner whose account answers some questions only once its APIs are enabled."""
 
     def enable_apis(self) -> bool:
-        """Do this first part of `ensure_infrastructure`, which costs nothing. Return whether it has changed anything."""
+        """Enable the APIs, and return whether that changed anything. This is the first part of `ensure_infrastructure`, and is free."""
 
 
 @runtime_checkable
@@ -176,7 +212,7 @@ class PacesHostKeys(Protocol):
     """A provisioner whose cloud limits how often host keys may be read."""
 
     host_key_seconds: float
-    """The shortest pause between two calls of `host_keys` for one machine"""
+    """The shortest pause between two calls of `host_keys` for one machine."""
 
 
 @runtime_checkable
@@ -184,7 +220,7 @@ class ComparesMachines(Protocol):
     """A provisioner that can tell which machines are not what their pool would create now."""
 
     def deviations(self, pool: PoolConfig) -> Mapping[str, Sequence[str]]:
-        """Return what the pool's machines have in place of its values, such as "the type e2-small", by their names. Changes nothing."""
+        """Return how each of a pool's machines differs from it, such as "the type e2-small", by machine name. Changes nothing."""
 
 
 @runtime_checkable
@@ -192,10 +228,10 @@ class ResizesMachines(Protocol):
     """A provisioner that can give a machine another type, while it keeps its disks and its internal address."""
 
     def can_resize(self, machine: Machine, pool: PoolConfig) -> bool:
-        """Whether it differs from its pool in the type and in nothing else, and its boot disk fits the new one. Changes nothing."""
+        """Return whether a machine differs from its pool only in type, and its boot disk suits the new type. Changes nothing."""
 
     def resize_machine(self, machine: Machine, pool: PoolConfig) -> None:
-        """Shut it down unless it is stopped, and give it the pool's type. `create_machine` starts it again."""
+        """Stop a machine if necessary, and give it the pool's type. `create_machine` starts it again."""
 
 
 @runtime_checkable
@@ -203,7 +239,7 @@ class AuthorizesKeys(Protocol):
     """A provisioner that can let another SSH key log in to a running machine."""
 
     keeps_keys: bool
-    """False if a key expires within minutes, so that even a dry run may send one"""
+    """Whether keys last. If not, they expire within minutes, so even a dry run may send one."""
 
     def authorize_key(self, machine: Machine, public_key: str) -> None:
         """Let a key, "TYPE BASE64", log in as the context's user. Other keys stay. It may take some seconds to have effect."""
@@ -211,7 +247,12 @@ class AuthorizesKeys(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class KeptDisks:
-    """The UIDs of deleted clusters that have left disks or snapshots. named: they had this cluster's name; unnamed: they may have had."""
+    """The UIDs of deleted clusters that have left disks or snapshots.
+
+    Attributes:
+        named: The clusters that had this cluster's name.
+        unnamed: The clusters that may have had it.
+    """
 
     named: Sequence[str] = ()
     unnamed: Sequence[str] = ()
@@ -222,21 +263,21 @@ class FindsKeptDisks(Protocol):
     """A provisioner whose `find_cluster` does not count what `destroy` has kept."""
 
     def kept_disks(self) -> KeptDisks:
-        """Return whose they are. The provisioner for such a UID lists and destroys them. Changes nothing."""
+        """Return the clusters that have left disks, without changing anything. A provisioner for such a UID can list and destroy them."""
 
 
 @dataclass(frozen=True, slots=True)
 class TrialRules:
-    """What the trial cluster of `moorings cloud acceptance` takes from the user's file."""
+    """The rules for deriving the trial cluster of `moorings cloud acceptance` from the user's cluster file."""
 
     shares_network: bool
-    """Whether the file names a network in which other clusters may run"""
+    """Whether the file names a network in which other clusters may run."""
     excluded: tuple[str, ...]
-    """The parameters of `cloud` with which it would disturb the user's cluster"""
+    """The parameters of `cloud` with which the trial would disturb the user's cluster."""
     disk: tuple[str, ...]
-    """The parameters of a storage class that a small disk keeps"""
+    """The parameters of a storage class that a small disk keeps."""
     encryption: tuple[str, ...]
-    """The parameters of a storage class that choose its encryption"""
+    """The parameters of a storage class that choose its encryption."""
 
 
 @runtime_checkable
@@ -244,17 +285,20 @@ class SupportsTrials(Protocol):
     """A provisioner's backend on which `moorings cloud acceptance` can run."""
 
     def trial_rules(self, config: ClusterConfig, /) -> TrialRules:
-        """Return the rules for a user's file. Pure."""
+        """Return the rules for a user's cluster file, without any I/O."""
 
 
 class ProvisionerBackend(Protocol):
-    """What an entry point names."""
+    """The module that an entry point of the group `moorings.provisioner` names."""
 
     def find_cluster(self, config: ClusterConfig, /) -> str:
-        """Return the UID that the resources with this cluster's name carry, "" if there are none. Changes nothing.
+        """Return the UID on the resources with this cluster's name, or "" if there are none. Changes nothing.
 
-        Data disks that an earlier `destroy` has kept may count, if they carry the name. Raises MooringsError if there are several UIDs.
+        Data disks that an earlier `destroy` has kept may count, if they carry the name.
+
+        Raises:
+            MooringsError: The resources carry several UIDs.
         """
 
     def create(self, context: ProvisioningContext, /) -> Provisioner:
-        """Return the provisioner. It touches nothing yet."""
+        """Return the provisioner for a cluster, without touching the cloud."""

@@ -1,8 +1,8 @@
-"""The proxy port: serves the virtual addresses of Services on one node.
+"""The proxy port serves the virtual addresses of Services on one node.
 
-A backend gets a table of what to serve, in full once and as changes after that; where it comes from (Services, EndpointSlices,
-traffic policies, terminating endpoints, topology hints) is settled before, so a backend only knows addresses.
-Contract suite: moorings_testing.contracts.proxy.
+A backend gets a table of what to serve, first in full and then as changes. It deals only in addresses, because Services, EndpointSlices,
+traffic policies, terminating endpoints and topology hints have been evaluated already. The contract suite is
+`moorings_testing.contracts.proxy`.
 """
 
 import asyncio
@@ -13,33 +13,40 @@ from typing import NamedTuple, Protocol, runtime_checkable
 from .errors import MooringsError
 from .objects import Key
 
-# Annotations of a Node: which backend serves Services there, and why another one could not.
 BACKEND = "moorings.dev/proxy"
+"""The Node annotation that names the backend which serves Services there."""
 ERROR = "moorings.dev/proxy-error"
+"""The Node annotation that says why another backend could not take over."""
 
 PROXY_NAME = "service.kubernetes.io/service-proxy-name"
-"""Label of a Service that default proxies ignore. A backend serves it only if the value is PROBE_PROXY"""
+"""Label of a Service that default proxies ignore. A backend serves it only if the value is PROBE_PROXY."""
 PROBE_PROXY = "moorings-swap-probe"
-"""Hides the probe Service of a swap from an external proxy"""
+"""The value of PROXY_NAME that hides a swap's probe Service from an external proxy."""
 HEALTH_PORT = 10256
-"""Where load balancers ask whether a node takes traffic"""
+"""The port on which load balancers ask whether a node takes traffic."""
 SKIPPED_BY = "moorings.dev/skipped-by-proxy"
-"""Label that hides the probe Service of a swap from the backend that it names"""
+"""Label that hides the probe Service of a swap from the backend that it names."""
 SNAT_MARK = 0x1000
 """Bit of the packet mark: the proxy is about to masquerade a pod's connection, and the pod network may choose the source address first.
 
 It is set in the postrouting hook before priority srcnat - 1. Whoever translates the source clears it.
 """
 IPVS_MARK = 0x4D000000
-"""The first byte of the packet marks that select the ipvs proxy's virtual servers"""
+"""The first byte of the packet marks that select the ipvs proxy's virtual servers."""
 
 
 class ProxyError(MooringsError):
-    """The kernel refused what a backend wanted; the next sync or verify tries again."""
+    """The kernel refused a backend's change. The next `sync` or `verify` tries again."""
 
 
 class Endpoint(NamedTuple):
-    """Where a connection may go; local: it is on this node."""
+    """A destination for a Service's connections.
+
+    Attributes:
+        address: Its IP address.
+        port: The port that it listens on.
+        local: Whether it is on this node.
+    """
 
     address: str
     port: int
@@ -48,11 +55,16 @@ class Endpoint(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class ServicePort:
-    """One port of a Service with the endpoints to choose from. protocol: "TCP", "UDP" or "SCTP"; node_port 0: none.
+    """One port of a Service, with its endpoints. Their order is arbitrary, but the same each time that one entry is read.
 
-    endpoints serve the traffic policy Cluster, local_endpoints (a choice of its own, not always a subset) the policy Local.
-    draining_endpoints, of UDP and SCTP ports, are given no new flows but still serve those they have: they are terminating, or traffic
-    policy and topology hints prefer others. Endpoints come in any order, which is the same each time that one entry is read.
+    Attributes:
+        protocol: "TCP", "UDP" or "SCTP".
+        port: The port on the Service's addresses.
+        node_port: The NodePort, or 0 if there is none.
+        endpoints: The endpoints for the traffic policy Cluster.
+        local_endpoints: The endpoints for the policy Local. They are chosen separately, and are not always a subset.
+        draining_endpoints: For UDP and SCTP, the endpoints that keep their flows but get no new ones. They are terminating, or the traffic
+            policy and topology hints prefer others.
     """
 
     protocol: str
@@ -65,11 +77,19 @@ class ServicePort:
 
 @dataclass(frozen=True, slots=True)
 class ServiceEntry:
-    """One Service as a node serves it. Addresses of both families are mixed; a backend serves each by endpoints of its family.
+    """One Service as a node serves it. IP families are mixed, and a backend serves each address with endpoints of the same family.
 
-    source_ranges (CIDRs; none: all) limit who may use load_balancer_ips. internal_local and external_local: the traffic
-    policies are Local. affinity: seconds for which a client address sticks to its endpoint, 0: it does not.
-    health_port: where the number of local_ready endpoints is served over HTTP, 0: nowhere.
+    Attributes:
+        ports: The Service's ports, each with its endpoints.
+        cluster_ips: Its ClusterIPs.
+        external_ips: The addresses in its `spec.externalIPs`.
+        load_balancer_ips: The addresses of its load balancer that the node serves.
+        source_ranges: The CIDRs that may use `load_balancer_ips`. If empty, all sources may.
+        internal_local: Whether the internal traffic policy is Local.
+        external_local: Whether the external traffic policy is Local.
+        affinity: The seconds for which a client address sticks to its endpoint, or 0 for no affinity.
+        health_port: The port that reports `local_ready` over HTTP, or 0 for none.
+        local_ready: The number of ready endpoints on this node.
     """
 
     ports: tuple[ServicePort, ...]
@@ -88,17 +108,20 @@ Table = Mapping[Key, ServiceEntry]
 """Everything to serve, by the Service's key."""
 
 Delta = Mapping[Key, ServiceEntry | None]
-"""What has changed; None: no longer served."""
+"""The changed entries of a table. None means that a Service is no longer served."""
 
 
 @dataclass(frozen=True, slots=True)
 class ProxySettings:
-    """What a backend knows of the node. node_addresses: the Node's InternalIPs; NodePorts are served on every local address.
+    """The facts about the node and the cluster that a proxy backend needs.
 
-    pod_cidrs: sources in them are pods, whose address is kept on the way to a ClusterIP.
-    service_cidrs: addresses in them that no Service has are dropped. netns: path of the namespace to work in, None: the own one.
-    cgroup: the node's own, below each hierarchy, with all its pods; "": the root, as on a host of its own.
-    pod_sockets: a backend that translates sockets may do so in pods too, where a mesh's sidecar then sees endpoints instead of Services.
+    Attributes:
+        pod_cidrs: The pods' ranges. Sources in them keep their address on the way to a ClusterIP.
+        service_cidrs: The Services' ranges. Packets to unused addresses in them are dropped.
+        node_addresses: The Node's InternalIPs. NodePorts are served on every local address regardless.
+        netns: The path of the network namespace to work in, or None for the current one.
+        cgroup: The node's cgroup within each hierarchy, which contains all its pods. "" is the root, as on a dedicated host.
+        pod_sockets: Whether sockets may be translated in pods too. A mesh's sidecar then sees endpoints instead of Services.
     """
 
     pod_cidrs: tuple[str, ...] = ()
@@ -110,17 +133,21 @@ class ProxySettings:
 
 
 class ProxyComponent(Protocol):
-    """What backends of moorings.proxy make: a `backend.Component` that can be swapped while it serves."""
+    """The `backend.Component` that a proxy backend creates, which can be swapped while it serves."""
 
     @property
     def serving(self) -> asyncio.Event:
-        """Set once the kernel serves all Services."""
+        """An event that is set once the kernel serves all Services."""
 
     async def run(self) -> None:
-        """Serve until cancelled, or until what `leave` asked for is done. Raises when it can't work here."""
+        """Serve until cancelled, or until the handover that `leave` started is complete.
+
+        Raises:
+            Exception: The backend can't work on this node.
+        """
 
     def leave(self) -> None:
-        """Take no new connections and end when the established ones have: another backend serves now."""
+        """Stop taking new connections, because another backend serves now. `run` ends when the established ones have."""
 
 
 @runtime_checkable
@@ -129,41 +156,46 @@ class DrainingProxy(Protocol):
 
     @property
     def withdrawn(self) -> asyncio.Event:
-        """Set once it takes no new connections, if `run` goes on for established ones."""
+        """An event that is set once the proxy takes no new connections, if `run` continues for established ones."""
 
 
 class Proxy(Protocol):
-    """What serves the table in the kernel. Calls come one at a time. Raises ProxyError, after which nothing is half done."""
+    """The part of a backend that programs the kernel to serve a table.
+
+    Calls come one at a time. A call that fails raises `ProxyError`, and leaves nothing half done.
+    """
 
     async def configure(self, settings: ProxySettings) -> None:
-        """Take in other ranges of addresses than those of the start; netns and node_addresses stay."""
+        """Adopt new address ranges. The settings `netns` and `node_addresses` keep their first values."""
 
     async def sync(self, table: Table) -> None:
-        """Serve exactly this table, from whatever the kernel holds now (also that of an earlier process), without a gap."""
+        """Make the kernel serve exactly this table, without a gap, whatever state this or an earlier process has left there."""
 
     async def change(self, delta: Delta) -> None:
-        """Take in changes: all of a service's change is seen at once. Established TCP connections stay."""
+        """Apply changes to the table, atomically for each Service. Established TCP connections are kept."""
 
     async def flush_conntrack(self, delta: Delta) -> int:
-        """Delete flows of connectionless protocols that the services in delta no longer lead anywhere; return how many."""
+        """Delete the flows of connectionless protocols that the changed Services no longer serve, and return their number."""
 
     async def verify(self) -> int:
         """Compare the kernel with what should be served, repair it, and return how many differences there were."""
 
     async def watch(self) -> None:
-        """Return when somebody else has touched the backend's state in the kernel: then `verify` is due."""
+        """Wait until another program changes the backend's state in the kernel, so that `verify` is due."""
 
     async def handover(self) -> bool:
-        """Remove all of this backend from the kernel: another one serves the table now. Return whether nothing is left.
+        """Remove the backend's state from the kernel, because another backend serves the table now.
 
-        A backend whose established flows need its state takes no new ones from now on and returns False: call it again later.
+        Established flows continue, since each keeps its translation. That needs the other backend's NAT chains and rules, because the
+        kernel stops tracking and translating in a namespace without any.
 
-        Established flows go on, as translation is kept with the flow; but only under another backend's nat chains and rules:
-        the kernel stops tracking and translating in a namespace where nobody has any.
+        Returns:
+            True if nothing is left. False if established flows still need the state; the backend then takes no new ones, and has to be
+                called again later.
         """
 
     async def close(self) -> None:
-        """Release sockets; what is in the kernel goes on serving."""
+        """Release the backend's sockets. Its state in the kernel keeps serving."""
 
 
 @runtime_checkable
@@ -171,7 +203,12 @@ class NodePortProxy(Protocol):
     """A `Proxy` that translates its pods' connections to other nodes' NodePorts itself, so that they keep their source address."""
 
     async def set_nodes(self, addresses: frozenset[str]) -> None:
-        """Take in the addresses of all Nodes. The first call comes before `sync`. Raises ProxyError, OSError."""
+        """Update the addresses of all Nodes. The first call comes before `sync`.
+
+        Raises:
+            ProxyError: The kernel refused the change.
+            OSError: A system call failed.
+        """
 
 
 @runtime_checkable
@@ -179,7 +216,11 @@ class PreparingProxy(Protocol):
     """A `Proxy` with slow work that needs no table. Done within `sync`, that work would let the table go stale."""
 
     async def prepare(self) -> None:
-        """Do that work, without a change to any traffic's destination. `sync` also has to work without this call. Raises ProxyError."""
+        """Do the slow setup, without redirecting any traffic. `sync` must also work without this call.
+
+        Raises:
+            ProxyError: The setup failed.
+        """
 
 
 @runtime_checkable
@@ -187,7 +228,7 @@ class StandaloneProxy(Protocol):
     """A proxy backend that also runs without an agent: `moorings proxy`."""
 
     def standalone(self, settings: ProxySettings, /) -> Proxy:
-        """Return what serves the table in the kernel, which is not touched yet."""
+        """Return the backend's `Proxy`, without touching the kernel."""
 
 
 @runtime_checkable
@@ -195,4 +236,8 @@ class InspectableProxy(Protocol):
     """A `Proxy` that can list its state in the kernel, for `moorings proxy --cleanup`."""
 
     def installed(self) -> list[str]:
-        """Read the kernel, and return one line of text for each thing that `handover` removes. Blocks. Raises OSError."""
+        """Return one line of text for each thing in the kernel that `handover` removes. This blocks.
+
+        Raises:
+            OSError: The kernel's state can't be read.
+        """

@@ -1,4 +1,4 @@
-"""The runtime port: what an agent needs of a container runtime. What CRI offers, in plain values; times are seconds since 1970.
+"""The runtime port gives an agent the operations of CRI, with plain Python values. Times are in seconds since the epoch.
 
 Contract suite: moorings_testing.contracts.runtime.
 """
@@ -12,14 +12,19 @@ from typing import Literal, NamedTuple, Protocol, runtime_checkable
 from .errors import MooringsError
 
 Namespace = Literal["pod", "container", "node", "target"]
+"""The owner of a Linux namespace that a container uses."""
 POD_UID = "io.kubernetes.pod.uid"
 """The label that every sandbox and container has: its pod's uid."""
 SHIM_GROUP = "io.containerd.runc.v2.group"
-"""Annotation: containerd runs sandboxes with the same value under one shim"""
+"""Annotation: containerd runs sandboxes with the same value under one shim."""
 
 
 class RuntimeFailure(MooringsError):
-    """The runtime refused or failed; `code` is the gRPC code's name and the text is the runtime's own."""
+    """The runtime refused a call or failed. The message is the runtime's own.
+
+    Attributes:
+        code: The name of the gRPC status code.
+    """
 
     def __init__(self, code: str, message: str) -> None:
         super().__init__(message)
@@ -27,14 +32,17 @@ class RuntimeFailure(MooringsError):
 
 
 class RuntimeUnreachable(RuntimeFailure):
-    """The runtime did not answer, as while it is restarted: this says nothing of its containers, and what was asked may have been done."""
+    """The runtime did not answer, as during a restart. Its containers may still be running, and the call may have taken effect."""
 
 
 @dataclass(frozen=True, slots=True)
 class RuntimeContext:
-    """What a runtime backend is given. socket: where the node's container runtime listens. cores: the node's share of its machine's.
+    """The context in which a runtime backend is created.
 
-    crowded: so many nodes share the machine that memory and PIDs count for more than the isolation of pods' helper processes.
+    Attributes:
+        socket: Where the node's container runtime listens.
+        cores: The node's share of its machine's cores.
+        crowded: Whether so many nodes share the machine that saving memory and PIDs matters more than isolating pods' helper processes.
     """
 
     socket: Path
@@ -44,7 +52,12 @@ class RuntimeContext:
 
 @dataclass(frozen=True, slots=True)
 class Credentials:
-    """What is shown to a registry of images."""
+    """The credentials for an image registry.
+
+    Attributes:
+        username: The account's name.
+        password: Its password, which `repr` omits.
+    """
 
     username: str
     password: str = field(repr=False)
@@ -52,7 +65,15 @@ class Credentials:
 
 @dataclass(frozen=True, slots=True)
 class Resources:
-    """Limits of a cgroup: shares and quota of cpu (quota per period, microseconds), memory in bytes; 0: none."""
+    """The limits of a cgroup. A value of 0 means not set.
+
+    Attributes:
+        cpu_shares: The relative CPU weight.
+        cpu_quota: The CPU time per period, in microseconds.
+        cpu_period: The length of that period, in microseconds.
+        memory: The memory limit, in bytes.
+        oom_score_adj: The adjustment of the processes' score for the kernel's OOM killer.
+    """
 
     cpu_shares: int = 0
     cpu_quota: int = 0
@@ -63,7 +84,22 @@ class Resources:
 
 @dataclass(frozen=True, slots=True)
 class Security:
-    """What a process may do. seccomp: "RuntimeDefault", "Unconfined" or a profile's path."""
+    """The identity and privileges of a process.
+
+    Attributes:
+        privileged: Whether it runs in privileged mode.
+        user: Its user ID, or None for the image's.
+        group: Its group ID, or None for the default.
+        groups: Its supplemental group IDs.
+        read_only_root: Whether its root file system is read-only.
+        no_new_privileges: Whether it is barred from gaining privileges, as through setuid programs.
+        add_capabilities: The Linux capabilities to add to the default set.
+        drop_capabilities: The Linux capabilities to remove.
+        seccomp: "RuntimeDefault", "Unconfined" or a profile's path.
+        apparmor: "RuntimeDefault", "Unconfined", a profile's name, or "" to let the runtime choose.
+        selinux: The SELinux user, role, type and level.
+        strict_groups: Whether `groups` are its only supplemental groups, without those that the image gives its user.
+    """
 
     privileged: bool = False
     user: int | None = None
@@ -75,16 +111,20 @@ class Security:
     drop_capabilities: tuple[str, ...] = ()
     seccomp: str = "Unconfined"
     apparmor: str = ""
-    """As seccomp, but a profile's name; "" is the runtime's own choice"""
     selinux: tuple[str, str, str, str] | None = None
-    """(user, role, type, level)"""
     strict_groups: bool = False
-    """Whether `groups` are all that it has: those that the image gives its user don't count"""
 
 
 @dataclass(frozen=True, slots=True)
 class Namespaces:
-    """Whose namespaces a container shares; target: the container whose processes it sees, where pid is "target"."""
+    """The Linux namespaces that a container uses.
+
+    Attributes:
+        network: Whose network namespace it uses.
+        pid: Whose PID namespace it uses.
+        ipc: Whose IPC namespace it uses.
+        target: The container whose processes it sees, if `pid` is "target".
+    """
 
     network: Namespace = "pod"
     pid: Namespace = "container"
@@ -94,7 +134,14 @@ class Namespaces:
 
 @dataclass(frozen=True, slots=True)
 class HostPort:
-    """A port of the node that leads to a pod."""
+    """A port of the node that leads to a pod.
+
+    Attributes:
+        protocol: The transport protocol.
+        container_port: The port in the pod.
+        host_port: The port on the node.
+        host_ip: The node's address to serve on, or "" for all.
+    """
 
     protocol: str
     container_port: int
@@ -104,7 +151,25 @@ class HostPort:
 
 @dataclass(frozen=True, slots=True)
 class SandboxSpec:
-    """A pod's shell: its namespaces, name resolution and cgroup."""
+    """The specification of a sandbox, which holds a pod's namespaces, DNS settings and cgroup.
+
+    Attributes:
+        name: The pod's name.
+        namespace: The pod's Kubernetes namespace.
+        uid: The pod's UID.
+        attempt: The number that tells successive sandboxes of one pod apart.
+        hostname: The host name inside the sandbox.
+        log_directory: The node's directory for the containers' logs.
+        dns: The servers, search domains and options for resolv.conf.
+        labels: The sandbox's labels, including `POD_UID`.
+        annotations: The annotations to pass to the runtime.
+        cgroup_parent: The pod's cgroup.
+        namespaces: The Linux namespaces that it uses.
+        security: The identity and privileges of its own process.
+        sysctls: The kernel parameters to set inside it.
+        ports: The node's ports to forward to it.
+        handler: The runtime handler that the pod's RuntimeClass names, or "" for the default.
+    """
 
     name: str
     namespace: str
@@ -113,7 +178,6 @@ class SandboxSpec:
     hostname: str
     log_directory: str
     dns: tuple[tuple[str, ...], tuple[str, ...], tuple[str, ...]]
-    """(servers, searches, options)"""
     labels: Mapping[str, str]
     annotations: Mapping[str, str]
     cgroup_parent: str = ""
@@ -122,24 +186,53 @@ class SandboxSpec:
     sysctls: Mapping[str, str] = field(default_factory=dict)
     ports: tuple[HostPort, ...] = ()
     handler: str = ""
-    """Which of the runtime's ways to make containers the pod's RuntimeClass names; "" is the runtime's own choice"""
 
 
 @dataclass(frozen=True, slots=True)
 class MountSpec:
-    """A directory, file or device of the node inside a container. propagation: "", "HostToContainer" or "Bidirectional"."""
+    """A mount of a node's directory, file or device in a container.
+
+    Attributes:
+        host: The path on the node.
+        container: The path in the container.
+        read_only: Whether the container may only read it.
+        propagation: "", "HostToContainer" or "Bidirectional".
+        recursive: Whether the mounts below a read-only mount are read-only too.
+    """
 
     host: str
     container: str
     read_only: bool = False
     propagation: str = ""
     recursive: bool = False
-    """Whether what is mounted below is read-only, too"""
 
 
 @dataclass(frozen=True, slots=True)
 class ContainerSpec:
-    """A container in a sandbox. log_path is relative to the sandbox's log directory."""
+    """The specification of a container in a sandbox.
+
+    Attributes:
+        name: The container's name within its pod.
+        attempt: The number that tells successive containers of one name apart.
+        image: The image to run.
+        command: A replacement for the image's entry point, if not empty.
+        args: The command's arguments.
+        working_dir: The working directory, or "" for the image's.
+        environment: The name and value of each environment variable.
+        mounts: The node's paths to mount in it.
+        labels: The container's labels, including `POD_UID`.
+        annotations: The annotations to store with it.
+        log_path: The log's path, relative to the sandbox's log directory.
+        resources: The limits of its cgroup.
+        security: The identity and privileges of its processes.
+        namespaces: The Linux namespaces that it uses.
+        devices: The path on the node and the path in the container of each device.
+        read_only_devices: The devices that it may only read, by their path in the container.
+        stdin: Whether it has a standard input to attach to.
+        stdin_once: Whether that input closes when the first client detaches.
+        tty: Whether it gets a terminal.
+        cdi_devices: Qualified names of the Container Device Interface, only for a runtime with `Features.cdi`.
+    """
 
     name: str
     attempt: int
@@ -156,19 +249,27 @@ class ContainerSpec:
     security: Security = Security()
     namespaces: Namespaces = Namespaces()
     devices: tuple[tuple[str, str], ...] = ()
-    """(path on the node, path in the container)"""
     read_only_devices: frozenset[str] = frozenset()
-    """Those that it may only read, by their path in the container"""
     stdin: bool = False
     stdin_once: bool = False
     tty: bool = False
     cdi_devices: tuple[str, ...] = ()
-    """Qualified names of the Container Device Interface; only for a runtime with `Features.cdi`"""
 
 
 @dataclass(frozen=True, slots=True)
 class SandboxState:
-    """A sandbox as the runtime has it."""
+    """A sandbox as the runtime lists it.
+
+    Attributes:
+        id: The runtime's ID for it.
+        name: The pod's name.
+        namespace: The pod's Kubernetes namespace.
+        uid: The pod's UID.
+        attempt: The attempt from its specification.
+        ready: Whether it is running and can take containers.
+        created: When it was created.
+        labels: The labels from its specification.
+    """
 
     id: str
     name: str
@@ -182,7 +283,18 @@ class SandboxState:
 
 @dataclass(frozen=True, slots=True)
 class ContainerState:
-    """A container as the runtime has it. state: "created", "running", "exited", "unknown"."""
+    """A container as the runtime lists it.
+
+    Attributes:
+        id: The runtime's ID for it.
+        sandbox: Its sandbox's ID.
+        name: Its name within its pod.
+        attempt: The attempt from its specification.
+        state: "created", "running", "exited" or "unknown".
+        created: When it was created.
+        labels: The labels from its specification.
+        image: The ID or a digest of its image.
+    """
 
     id: str
     sandbox: str
@@ -192,12 +304,24 @@ class ContainerState:
     created: float
     labels: Mapping[str, str] = field(default_factory=dict)
     image: str = ""
-    """The id or a digest of its image"""
 
 
 @dataclass(frozen=True, slots=True)
 class ContainerDetail:
-    """What only a closer look at a container tells."""
+    """The full status of a container, which `Runtime.inspect` returns.
+
+    Attributes:
+        state: "created", "running", "exited" or "unknown".
+        started: When it started, or 0 if it has not.
+        finished: When it exited, or 0 if it has not.
+        exit_code: Its exit code, once it has exited.
+        reason: A word that explains its state, such as "OOMKilled".
+        message: A longer explanation.
+        image: The name of its image.
+        image_ref: The ID or a digest of its image.
+        log_path: The path of its log on the node.
+        annotations: The annotations from its specification.
+    """
 
     state: str
     started: float
@@ -212,9 +336,19 @@ class ContainerDetail:
 
 
 class ContainerUsage(NamedTuple):
-    """What a container that runs uses at a time: cpu in seconds since its start, working set and own files in bytes.
+    """A measurement of the resources that a running container uses.
 
-    memory_stats: what else is counted of its memory, by the names of the summary API (usageBytes, rssBytes ...).
+    Attributes:
+        container: The container's ID.
+        name: Its name within its pod.
+        labels: The labels from its specification.
+        at: When it was measured.
+        cpu: The CPU time since its start, in seconds.
+        memory: Its working set, in bytes.
+        disk: The size of its own files, in bytes.
+        memory_stats: Further memory figures, named as in the summary API, such as usageBytes and rssBytes.
+        inodes: The number of inodes that its own files use.
+        disk_at: When its files were counted.
     """
 
     container: str
@@ -227,11 +361,17 @@ class ContainerUsage(NamedTuple):
     memory_stats: Mapping[str, int] = MappingProxyType({})
     inodes: int = 0
     disk_at: float = 0
-    """When its files were counted"""
 
 
 class ImageInfo(NamedTuple):
-    """A local image; user is its default user, None where it names one that is no number."""
+    """The identity and default user of a local image.
+
+    Attributes:
+        id: The image's ID.
+        digests: Its repository digests.
+        user: The user's numeric ID, or None if the image gives a name.
+        user_name: The user's name, if the image gives one.
+    """
 
     id: str
     digests: tuple[str, ...]
@@ -240,7 +380,14 @@ class ImageInfo(NamedTuple):
 
 
 class StoredImage(NamedTuple):
-    """An image on the node. names: its tags and digests; pinned: the runtime needs it, as that of sandboxes."""
+    """An image that is stored on the node.
+
+    Attributes:
+        id: The image's ID.
+        names: Its tags and digests.
+        size: Its size in bytes.
+        pinned: Whether the runtime itself needs it, like the image of sandboxes.
+    """
 
     id: str
     names: tuple[str, ...]
@@ -249,14 +396,25 @@ class StoredImage(NamedTuple):
 
 
 class Download(NamedTuple):
-    """A part of an image that is being fetched, in bytes."""
+    """The progress of downloading one part of an image.
+
+    Attributes:
+        received: The bytes received so far.
+        size: The part's size in bytes.
+    """
 
     received: int
     size: int
 
 
 class ExecResult(NamedTuple):
-    """What a command in a container printed, and its exit code."""
+    """The result of a command in a container.
+
+    Attributes:
+        stdout: Its standard output.
+        stderr: Its standard error.
+        code: Its exit code.
+    """
 
     stdout: bytes
     stderr: bytes
@@ -264,7 +422,13 @@ class ExecResult(NamedTuple):
 
 
 class Conditions(NamedTuple):
-    """Whether the runtime works, and what it says of its network."""
+    """The readiness of a runtime.
+
+    Attributes:
+        ready: Whether the runtime itself works.
+        network_ready: Whether it considers its pod network ready.
+        message: An explanation of whatever is not ready.
+    """
 
     ready: bool
     network_ready: bool
@@ -272,25 +436,30 @@ class Conditions(NamedTuple):
 
 
 class CniDirectories(NamedTuple):
-    """Where a runtime looks for CNI configuration lists, and for the plugins that they name."""
+    """The directories in which a runtime looks for CNI files.
+
+    Attributes:
+        configurations: The directory of the configuration lists.
+        plugins: The directory of the plugins that they name.
+    """
 
     configurations: Path
     plugins: Path
 
 
 class Features(NamedTuple):
-    """What a runtime can do beyond the least, and who makes its cgroups."""
+    """The optional abilities and settings of a runtime."""
 
     systemd_cgroups: bool = False
-    """Whether its cgroups are slices and scopes of systemd, and not directories that it makes itself"""
+    """Whether its cgroups are slices and scopes of systemd, and not directories that it makes itself."""
     strict_groups: bool = False
-    """Whether a process can have the given supplemental groups alone, without those that the image gives its user"""
+    """Whether a process can have the given supplemental groups alone, without those that the image gives its user."""
     recursive_read_only: frozenset[str] = frozenset()
-    """The handlers that can have what is mounted below a read-only mount read-only, too; "" is the runtime's own choice"""
+    """The handlers that support recursively read-only mounts. "" is the default handler."""
     cni: CniDirectories | None = None
-    """None where the runtime does not say"""
+    """Where the runtime looks for CNI files, or None if it does not say."""
     cdi: bool = False
-    """Whether it gives containers their `cdi_devices`"""
+    """Whether it gives containers their `cdi_devices`."""
 
 
 @runtime_checkable
@@ -302,16 +471,16 @@ class NamesCniNetwork(Protocol):
 
 
 class Runtime(Protocol):
-    """A container runtime. Every method raises RuntimeFailure; stopping and removing what is gone is no error.
+    """A container runtime. Sandboxes and containers are passed by ID, and stopping or removing one that is gone succeeds.
 
-    RuntimeUnreachable is raised as long as the runtime does not answer.
+    Every method can raise `RuntimeFailure`, and raises `RuntimeUnreachable` while the runtime does not answer.
     """
 
     async def version(self) -> tuple[str, str]:
-        """Return (name, version)."""
+        """Return the runtime's name and version."""
 
     async def features(self) -> Features:
-        """Return what it can do; that stays as it is while it runs."""
+        """Return the runtime's optional abilities, which don't change while it runs."""
 
     async def conditions(self) -> Conditions:
         """Return whether pods can run."""
@@ -320,16 +489,20 @@ class Runtime(Protocol):
         """Make a sandbox with its network and return its id."""
 
     async def stop_sandbox(self, sandbox: str) -> None:
-        """End everything in a sandbox and give its addresses back."""
+        """Stop all processes in a sandbox, and release its addresses."""
 
     async def remove_sandbox(self, sandbox: str) -> None:
-        """Forget a sandbox and its containers."""
+        """Remove a sandbox and its containers."""
 
     async def sandboxes(self, uid: str | None = None) -> Sequence[SandboxState]:
-        """Return all sandboxes, or those of one pod."""
+        """Return all sandboxes, or those of the pod with this UID."""
 
     async def reap(self) -> Sequence[str]:
-        """End what runs and the runtime has lost track of, if it was so the last time too; return its ids. Raises also OSError."""
+        """Stop the sandboxes that the runtime had lost track of at both this call and the previous one, and return their IDs.
+
+        Raises:
+            OSError: Their processes can't be listed or stopped.
+        """
 
     async def sandbox_addresses(self, sandbox: str) -> tuple[str, ...]:
         """Return the sandbox's IP addresses."""
@@ -338,55 +511,59 @@ class Runtime(Protocol):
         """Return the image of a sandbox's own process, "" where the runtime does not say."""
 
     async def sandbox_pid(self, sandbox: str) -> int:
-        """Return the node's id of a process in the sandbox's namespaces, 0 where the runtime does not say."""
+        """Return the PID, as the node sees it, of a process in the sandbox's namespaces, or 0 if the runtime does not say."""
 
     async def create_container(self, sandbox: str, spec: ContainerSpec, sandbox_spec: SandboxSpec) -> str:
         """Make a container and return its id."""
 
     async def start_container(self, container: str) -> None:
-        """Start a container. If that fails for a passing reason before its program has run, the container may be gone."""
+        """Start a container. After a transient failure before its program has run, the container may be gone."""
 
     async def stop_container(self, container: str, grace: float) -> None:
         """Send the stop signal and, after `grace` seconds, SIGKILL."""
 
     async def update_container(self, container: str, resources: Resources) -> None:
-        """Change the limits of a container that runs; 0 leaves one as it is, a cpu_quota of -1 takes it away."""
+        """Change a running container's limits. A value of 0 keeps a limit, and a `cpu_quota` of -1 removes the quota."""
 
     async def usage(self) -> Sequence[ContainerUsage]:
-        """Return what the containers that run use."""
+        """Return the resource usage of all running containers."""
 
     async def remove_container(self, container: str) -> None:
-        """Forget a container."""
+        """Remove a container."""
 
     async def reopen_log(self, container: str) -> None:
-        """Go on with a new file at the path of a container's log, as after the old one was renamed."""
+        """Continue a container's log in a new file at the same path, as after the old file was renamed."""
 
     async def containers(self, uid: str | None = None) -> Sequence[ContainerState]:
-        """Return all containers, or those of one pod."""
+        """Return all containers, or those of the pod with this UID."""
 
     async def inspect(self, container: str) -> ContainerDetail:
-        """Look closer at a container."""
+        """Return a container's full status."""
 
     async def exec(self, container: str, command: Sequence[str], timeout: float) -> ExecResult:
-        """Run a command in a container. Raises TimeoutError after `timeout` seconds."""
+        """Run a command in a container, and wait for its result.
+
+        Raises:
+            TimeoutError: The command has not finished after `timeout` seconds.
+        """
 
     async def exec_url(self, container: str, command: Sequence[str], *, stdin: bool, stdout: bool, stderr: bool, tty: bool) -> str:
-        """Return where to stream a command."""
+        """Return a URL that runs a command in a container, and carries the chosen streams."""
 
     async def attach_url(self, container: str, *, stdin: bool, stdout: bool, stderr: bool, tty: bool) -> str:
-        """Return where to stream the main process."""
+        """Return a URL that carries the chosen streams of a container's main process."""
 
     async def port_forward_url(self, sandbox: str, ports: Sequence[int]) -> str:
-        """Return where to stream a port."""
+        """Return a URL that forwards connections to a sandbox's ports."""
 
     async def image(self, name: str) -> ImageInfo | None:
         """Return a local image, or None."""
 
     async def pull(self, name: str, credentials: Credentials | None = None) -> str:
-        """Fetch an image and return its reference. credentials are given only where there are some. It has no deadline."""
+        """Pull an image without a deadline, and return its reference. Callers pass `credentials` only if they have some."""
 
     async def use_mirrors(self, mirrors: Mapping[str, Sequence[str]]) -> None:
-        """Have pulls try these URLs first, by registry, in place of those given before. Where it can't, pulls go on without."""
+        """Replace the mirror URLs that pulls try first, by registry. If mirrors can't be configured, pulls continue without them."""
 
     async def downloads(self) -> Mapping[str, Download] | None:
         """Return the unfinished downloads of all pulls, None where the runtime does not tell."""
@@ -401,10 +578,10 @@ class Runtime(Protocol):
         """Return a directory on the file system of the images."""
 
     async def mount_image(self, image: str, target: Path) -> None:
-        """Mount an image, by its id, as a directory to read."""
+        """Mount the image with this ID read-only on a directory."""
 
     async def unmount_image(self, target: Path) -> None:
-        """Take such a mount back."""
+        """Undo `mount_image`."""
 
     async def close(self) -> None:
         """Release the connection."""

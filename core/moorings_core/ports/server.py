@@ -1,4 +1,4 @@
-"""What a backend that runs beside the API server is given."""
+"""A backend that runs beside the API server is given a `ServerContext`."""
 
 from dataclasses import dataclass
 
@@ -8,7 +8,12 @@ from .cluster import ClusterConfig
 
 @dataclass(frozen=True, slots=True)
 class ServerContext:
-    """The server a component runs on. client: for the component's own user; config: the cluster file."""
+    """The server that a component runs on.
+
+    Attributes:
+        client: A client of the API that acts as the component's own user.
+        config: The cluster file.
+    """
 
     client: Client
     config: ClusterConfig

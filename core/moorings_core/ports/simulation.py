@@ -7,13 +7,13 @@ from typing import NamedTuple
 from .objects import Object, labels_of
 
 SIMULATED = "moorings.dev/simulated"
-"""Label ("true") and taint key of every simulated node"""
+"""Label ("true") and taint key of every simulated node."""
 REAL_NODES = f"!{SIMULATED}"
-"""Label selector of the nodes that are machines"""
+"""Label selector of the nodes that are machines."""
 CUT_OFF = "moorings.dev/cut-off"
-"""Node annotation, "true": a simulated node renews no lease and does nothing for its pods"""
+"""Node annotation, "true": a simulated node renews no lease and does nothing for its pods."""
 WITH_ENDPOINTS = "moorings.dev/simulated-endpoints"
-"""Service annotation, "true": pods on simulated nodes are its endpoints, though they answer nothing"""
+"""Service annotation, "true": pods on simulated nodes are its endpoints, though they answer nothing."""
 
 
 def is_simulated(node: Object) -> bool:
@@ -33,7 +33,11 @@ AT_ONCE = Span()
 
 @dataclass(frozen=True, slots=True)
 class SimulatedGroup:
-    """Nodes that are alike; cpu in cores, amounts in bytes. name: of a single node, or "sim-" for sim-FIRST and the following ones."""
+    """A group of identical simulated nodes. CPU is in cores, and memory and storage are in bytes.
+
+    Attributes:
+        name: The name of a single node, or a prefix such as "sim-" for nodes that are numbered from `first`.
+    """
 
     name: str = "sim-"
     first: int = 1
@@ -55,7 +59,12 @@ class SimulatedGroup:
 
 @dataclass(frozen=True, slots=True)
 class PodRule:
-    """How the pods with some labels behave. run_for None: they run until deleted. failure_rate: the share of runs that end in exit_code."""
+    """A rule for the behaviour of the simulated pods that match some labels.
+
+    Attributes:
+        run_for: How long they run, or None to run until they are deleted.
+        failure_rate: The share of runs that end with `exit_code`.
+    """
 
     namespace: str = ""
     match_labels: Mapping[str, str] = field(default_factory=dict)
@@ -68,7 +77,13 @@ class PodRule:
 
 @dataclass(frozen=True, slots=True)
 class Outage:
-    """A share of the nodes with some labels is cut off, counted from a Node's creation. duration 0: for good; every 0: once."""
+    """An outage that cuts off a share of the simulated nodes that match some labels.
+
+    Attributes:
+        after: When it starts, counted from a Node's creation.
+        duration: How long it lasts, or 0 for ever.
+        every: The period at which it repeats, or 0 to happen once.
+    """
 
     match_labels: Mapping[str, str] = field(default_factory=dict)
     share: float = 1
@@ -79,10 +94,12 @@ class Outage:
 
 @dataclass(frozen=True, slots=True)
 class SimulationConfig:
-    """How simulated nodes and their pods behave.
+    """The behaviour of simulated nodes and their pods.
 
-    stages: kwok's Stage objects, or files and directories with some; they replace the rules for their kind.
-    pod_cidrs: by default a part of the reserved range of RFC 1112, section 4. lease_renew 0: by the number of nodes.
+    Attributes:
+        pod_cidrs: The pods' ranges, by default part of the reserved range of RFC 1112, section 4.
+        lease_renew: The time between lease renewals, or 0 to derive it from the number of nodes.
+        stages: Stage objects of kwok, or files and directories that contain some. They replace the rules for their kind.
     """
 
     pod_cidrs: tuple[str, ...] = ("240.0.0.0/8",)

@@ -1,26 +1,26 @@
-"""Sites: groups of nodes that reach each other by their InternalIPs. The main site has the cloud's machines, and no name."""
+"""A site is a group of nodes that reach each other by their InternalIPs. The main site has the cloud's machines, and no name."""
 
 from .objects import Object, annotation_of, labels_of
 from .simulation import REAL_NODES
 
 SITE = "moorings.dev/site"
-"""Node label: the site of a node outside of the main one"""
+"""Node label: the site of a node outside of the main one."""
 BEHIND_NAT = "moorings.dev/behind-nat"
-"""Node annotation, written by its agent: the address from which its connections arrive. Servers reach it by its reverse tunnels"""
+"""Node annotation, written by its agent: the address from which its connections arrive. Servers reach it by its reverse tunnels."""
 WIREGUARD_ENDPOINT = "moorings.dev/wireguard-endpoint"
-"""Node annotation, written by an administrator: IP:PORT or :PORT at which other sites reach its WireGuard device"""
+"""Node annotation, written by an administrator: IP:PORT or :PORT at which other sites reach its WireGuard device."""
 WIREGUARD_MTU = "moorings.dev/wireguard-mtu"
-"""Node annotation, only in a cluster with several sites: the largest packet that the node's link can carry in the tunnel"""
+"""Node annotation, only in a cluster with several sites: the largest packet that the node's link can carry in the tunnel."""
 MAIN_SITE_NODES = f"{REAL_NODES},!{SITE}"
-"""Label selector of the nodes that a cloud's controllers may see"""
+"""Label selector of the nodes that a cloud's controllers may see."""
 TUNNELS = "/moorings.dev/v1/tunnels"
-"""The API server's path for reverse tunnels: see `api.reverse_tunnels`"""
+"""The API server's path for reverse tunnels: see `api.reverse_tunnels`."""
 TUNNEL_PROTOCOL = "v1.tunnel.moorings.dev"
-"""The WebSocket subprotocol there"""
+"""The WebSocket subprotocol of reverse tunnels."""
 CONNECTED = b"connected"
-"""An agent's answer when it has connected a tunnel to a port; any other is the reason why it has not"""
+"""An agent's answer when it has connected a tunnel to a port; any other is the reason why it has not."""
 PING_SECONDS = 10.0
-"""How often an agent pings an idle tunnel, which also keeps its mapping in the NAT"""
+"""How often an agent pings an idle tunnel, which also keeps its mapping in the NAT."""
 
 
 def nat_address(node: Object) -> str:

@@ -1,4 +1,4 @@
-"""Storage backends whose CSI controller service runs in the server, so that nodes need neither the storage's credentials nor its SDK.
+"""A storage backend can run its CSI controller service in the server, so that nodes need neither its credentials nor its SDK.
 
 Such a backend declares `controller_in_server` and is a `ControlledFromServer`. Its `create` then serves only the Identity and Node
 services on each node. One server at a time runs the controller and does the work of upstream's sidecars for it.
@@ -15,16 +15,25 @@ from .cluster import ClusterConfig
 from .objects import Object, annotations_of
 
 SIDECARS = "storage.moorings.dev/sidecars"
+"""The CSIDriver annotation that, with the value "own", makes agents of every release leave the controller's work alone."""
 CONTROLLER = "storage.moorings.dev/controller"
+"""The CSIDriver annotation that says where the controller runs."""
 IN_SERVER = {SIDECARS: "own", CONTROLLER: "server"}
-"""Annotations of a CSIDriver that the server controls. The first makes agents of every release leave the controller's work alone"""
+"""The annotations of a CSIDriver that the server controls."""
 DEAD_VOLUME = "the volume has to be mounted again"
-"""A driver begins a VolumeCondition's message with this to have the volume's pods replaced, and a refusal to stage to hasten that"""
+"""The prefix of a VolumeCondition's message that has a volume's pods replaced. On a refusal to stage, it speeds that up."""
 
 
 @dataclass(frozen=True, slots=True)
 class ControllerContext:
-    """Where a controller runs. socket: to serve on. is_trial: it is only asked whether it works, and must write nothing."""
+    """The context in which a storage backend's controller runs.
+
+    Attributes:
+        client: The controller's client of the API.
+        config: The cluster file.
+        socket: The Unix socket to serve CSI on.
+        is_trial: Whether the controller is only being tested, and so must write nothing.
+    """
 
     client: Client
     config: ClusterConfig

@@ -1,4 +1,4 @@
-"""The store port: an ordered, revisioned, durable map from key to bytes.
+"""The store port keeps the API's objects in an ordered, revisioned, durable map from key to bytes.
 
 Keys are "/" separated paths. Revisions are one counter over the whole store: they never repeat and never go back, also over
 crashes. "Acknowledged means durable": when `commit` has returned, a power cut loses nothing of it.
@@ -16,13 +16,23 @@ from .objects import Object
 
 @dataclass(frozen=True, slots=True)
 class StoreContext:
-    """What a store is given. directory: its own below the server's data; it may not exist yet."""
+    """The context in which a store is created.
+
+    Attributes:
+        directory: The store's own directory within the server's data. It may not exist yet.
+    """
 
     directory: Path
 
 
 class Record(NamedTuple):
-    """A stored value; `revision` is that of its last put."""
+    """A stored key and its value.
+
+    Attributes:
+        key: A path whose parts are separated by "/".
+        value: The stored bytes.
+        revision: The revision of the key's last put.
+    """
 
     key: str
     value: bytes
@@ -30,7 +40,14 @@ class Record(NamedTuple):
 
 
 class Page(NamedTuple):
-    """Part of a list in key order, as of `revision`; `more` tells that keys follow, `remaining` how many."""
+    """One page of records, in key order.
+
+    Attributes:
+        records: The records in this page.
+        revision: The revision at which they were read.
+        more: Whether more keys follow.
+        remaining: How many keys follow.
+    """
 
     records: Sequence[Record]
     revision: int
@@ -39,9 +56,13 @@ class Page(NamedTuple):
 
 
 class StoreEvent(NamedTuple):
-    """One committed change: `value` is None for a delete.
+    """One committed change.
 
-    An empty key says that nothing else has happened up to `revision`. content: see `PutRecord`; None where the store has not kept it.
+    Attributes:
+        key: The changed key, or "" to report that nothing else has happened up to `revision`.
+        value: The new value, or None for a deletion.
+        revision: The revision of the change.
+        content: The decoded value from `PutRecord`, or None if the store has not kept it.
     """
 
     key: str
@@ -51,15 +72,18 @@ class StoreEvent(NamedTuple):
 
 
 Batches = AsyncGenerator[Sequence[StoreEvent], None]
-"""Changes in order of their revision, whole commits at a time"""
+"""A stream of changes in revision order, in which each batch holds whole commits."""
 
 
 @dataclass(slots=True)
 class PutRecord:
-    """Set a key. expect: None whatever is there, 0 only if absent, else only if its revision is that.
+    """An operation that sets a key. Treat it as immutable; it is not frozen because creating it would take three times as long.
 
-    content: what the value says, where the writer has it at hand: a store may give it to those who watch, for whom it is quicker than
-    to read the value again. Nobody changes a record; it is not frozen because that takes three times as long to make.
+    Attributes:
+        key: The key to set.
+        value: The bytes to store.
+        expect: The revision that the key must have, 0 if the key must be absent, or None for no condition.
+        content: The decoded value, if the writer has it. A store may pass it to watchers, to save them decoding it again.
     """
 
     key: str
@@ -70,21 +94,32 @@ class PutRecord:
 
 @dataclass(frozen=True, slots=True)
 class DeleteRecord:
-    """Remove a key; deleting an absent key with expect None is no operation and takes no revision."""
+    """An operation that removes a key.
+
+    Attributes:
+        key: The key to remove.
+        expect: A condition, as in `PutRecord`. With None, deleting an absent key does nothing and uses no revision.
+    """
 
     key: str
     expect: int | None = None
 
 
 Operation = PutRecord | DeleteRecord
+"""Any operation that `Store.commit` accepts."""
 
 
 class StoreError(MooringsError):
-    """Base of what a store raises on purpose."""
+    """The base class of the errors that a store raises on purpose."""
 
 
 class PreconditionFailed(StoreError):
-    """An operation's `expect` does not hold; nothing of the commit was written. `have` is the present revision, 0 if absent."""
+    """An operation's `expect` does not hold, so nothing of the commit was written.
+
+    Args:
+        index: The operation's position in the commit.
+        have: The key's current revision, or 0 if it is absent.
+    """
 
     def __init__(self, index: int, key: str, have: int) -> None:
         super().__init__(f"{key}: revision is {have}, not the expected one")
@@ -92,7 +127,7 @@ class PreconditionFailed(StoreError):
 
 
 class Compacted(StoreError):
-    """The revision asked for is older than the history that is kept."""
+    """The requested revision is older than `oldest`, where the store's history begins."""
 
     def __init__(self, revision: int, oldest: int) -> None:
         super().__init__(f"revision {revision} is compacted, the oldest is {oldest}")
@@ -100,9 +135,10 @@ class Compacted(StoreError):
 
 
 class UnfinishedCopy(StoreError):
-    """Objects of another store were being copied here, and the copy was cut short: this is nobody's whole state.
+    """The store is incomplete, because a copy from another store was interrupted.
 
-    discard removes what is there, so that another copy can begin; None where a store cannot do that.
+    Attributes:
+        discard: A function that removes the partial copy so that another can begin, or None if the store can't do that.
     """
 
     def __init__(self, message: str = "", discard: Callable[[], Awaitable[None]] | None = None) -> None:
@@ -115,15 +151,15 @@ class StoreUnavailable(StoreError):
 
 
 class ValueTooLarge(StoreUnavailable):
-    """The store takes no value of this size: to try again is useless."""
+    """A value is too large for the store, so retrying won't help."""
 
 
 class OutcomeUnknown(StoreUnavailable):
-    """The way to the store broke while it had the write: that may be stored, or not."""
+    """The connection to the store broke during a write, which may or may not have been stored."""
 
 
 class Store(Protocol):
-    """What the API layer needs of a database."""
+    """The database behind the API server."""
 
     @property
     def shared(self) -> bool:
@@ -135,51 +171,79 @@ class Store(Protocol):
 
     @property
     def most(self) -> int:
-        """Operations in one commit at most."""
+        """The maximum number of operations in one commit."""
 
     @property
     def revision(self) -> int:
         """The newest committed revision that this process knows of."""
 
     async def latest(self) -> int:
-        """Return a revision that contains every write acknowledged to anybody before the call. Raises StoreUnavailable."""
+        """Return a revision that includes every write that was acknowledged to any server before the call.
+
+        Raises:
+            StoreUnavailable: The store can't be read.
+        """
 
     async def get(self, key: str) -> Record | None:
         """Return the newest record of a key, or None."""
 
     async def list(self, prefix: str, *, at: int = 0, limit: int = 0, after: str = "") -> Page:
-        """Return records whose key starts with prefix, as of the commit that revision `at` belongs to (0: newest), past key `after`.
+        """Return the records whose keys start with a prefix.
 
-        limit 0 is no limit. Raises Compacted, StoreUnavailable.
+        Args:
+            at: Read the state after the commit that this revision belongs to, or the newest state for 0.
+            limit: The maximum number of records, or 0 for no limit.
+            after: Return only keys that sort after this one.
+
+        Raises:
+            Compacted: The history no longer goes back to `at`.
+            StoreUnavailable: The store can't be read.
         """
 
     async def commit(self, operations: Sequence[Operation]) -> Sequence[int]:
-        """Write all or nothing, durably; return the revision of each operation (0 for a no-operation delete), ascending.
+        """Apply operations atomically and durably. Each key may occur only once.
 
-        A key may be there once. Raises PreconditionFailed, StoreUnavailable; OutcomeUnknown where the write may be stored nevertheless.
+        Returns:
+            The revision of each operation, in ascending order, with 0 for a deletion that did nothing.
+
+        Raises:
+            PreconditionFailed: An operation's `expect` does not hold.
+            StoreUnavailable: The write failed.
+            OutcomeUnknown: The write may have been stored despite the failure.
         """
 
     def watch(self, prefix: str, after: int) -> Batches:
-        """Yield every change of keys under prefix with revision > after, in order, in batches. Raises Compacted."""
+        """Yield, in order and in batches, all changes under a key prefix whose revision is greater than `after`.
+
+        Raises:
+            Compacted: The history no longer goes back to `after`.
+        """
 
     async def compact(self, revision: int) -> None:
         """Forget the history before revision; the newest state of every key stays."""
 
     async def receive(self, changes: Sequence[StoreEvent]) -> None:
-        """Take in changes of another store, in order and with their revisions, durably: for copies into an empty store.
+        """Write another store's changes durably, in order and with their original revisions.
 
-        Until `continue_from` nothing else may be done with the store. Raises StoreUnavailable.
+        This copies data into an empty store, which must not be used for anything else until `continue_from`.
+
+        Raises:
+            StoreUnavailable: The write failed.
         """
 
     async def continue_from(self, revision: int) -> None:
-        """End a copy: revisions given out from now on are greater than revision, what was before is compacted."""
+        """Finish a copy. New revisions will be greater than `revision`, and earlier history counts as compacted."""
 
     async def close(self) -> None:
-        """Finish what was acknowledged, end watches, release files."""
+        """Finish acknowledged writes, end all watches, and release the files."""
 
 
 async def open_for_copy(open_store: Callable[[], Awaitable[Store]]) -> Store:
-    """Open a store that is to take in another one's objects; what an earlier copy left there unfinished is removed first."""
+    """Open a store as the target of a copy, and first discard any unfinished earlier copy.
+
+    Raises:
+        UnfinishedCopy: The store can't discard that copy.
+    """
     try:
         return await open_store()
     except UnfinishedCopy as unfinished:
@@ -190,18 +254,27 @@ async def open_for_copy(open_store: Callable[[], Awaitable[Store]]) -> Store:
 
 
 class RecentDeletions(NamedTuple):
-    """Every key that was deleted after the revision `since`, with the revision of its last deletion."""
+    """The keys that a store has deleted recently.
+
+    Attributes:
+        since: The revision after which every deletion is included.
+        revisions: The revision of each key's last deletion.
+    """
 
     since: int
     revisions: Mapping[str, int]
 
 
 async def recent_deletions(store: Store) -> RecentDeletions | None:
-    """Return what a store has deleted lately, None if it can't say: that takes a method of this name. Raises StoreUnavailable."""
+    """Return a store's recent deletions from its optional method `recent_deletions`, or None if it can't tell.
+
+    Raises:
+        StoreUnavailable: The store can't be read.
+    """
     ask: Callable[[], Awaitable[RecentDeletions | None]] | None = getattr(store, "recent_deletions", None)
     return None if ask is None else await ask()
 
 
 def write_problem(store: Store) -> str:
-    """Return why a store refused its newest write, "" while it takes them. A store says it in an attribute `problem`, if it knows."""
+    """Return why a store refused its latest write, from its optional attribute `problem`, or "" while it accepts writes."""
     return str(getattr(store, "problem", ""))

@@ -5,16 +5,21 @@ from dataclasses import dataclass, field
 from .links import LinkProperties
 
 MAIN_SWITCH = "switch"
-"""Every lab has it: the machine and the way out are attached to it"""
+"""The switch that every lab has, to which the machine and the route out are attached."""
 MACHINE = "machine"
 SWITCH_LABEL = "moorings.dev/switch"
-"""In a lab with several switches or a router, each Node has this label with the name of its first switch"""
+"""In a lab with several switches or a router, each Node has this label with the name of its first switch."""
 NODES_ASN = 64512
 
 
 @dataclass(frozen=True, slots=True)
 class LabSwitch:
-    """A bridge with a /24. bridge: one of the machine, to which it has a port. subnet "": taken from the lab's range."""
+    """A switch of a lab, which is a bridge with a /24.
+
+    Attributes:
+        bridge: A bridge on the machine that the switch is connected to, if any.
+        subnet: Its range, or "" to take one from the lab's range.
+    """
 
     name: str
     bridge: str = ""
@@ -25,7 +30,12 @@ class LabSwitch:
 
 @dataclass(frozen=True, slots=True)
 class LabRouter:
-    """A router with an interface on each of its switches. asn 0: its routes are static. nat: it hides its site."""
+    """A router with an interface on each of its switches.
+
+    Attributes:
+        asn: Its AS number for BGP, or 0 for static routes.
+        nat: Whether it hides its site behind NAT.
+    """
 
     name: str
     switches: tuple[str, ...] = ()
@@ -45,7 +55,7 @@ class LabLink:
 
 @dataclass(frozen=True, slots=True)
 class TopologyConfig:
-    """What a lab has beside its nodes and hosts. The main switch comes first."""
+    """The switches, routers and links of a lab. The main switch comes first."""
 
     switches: tuple[LabSwitch, ...] = (LabSwitch(MAIN_SWITCH),)
     routers: tuple[LabRouter, ...] = ()
@@ -74,5 +84,9 @@ class TopologyConfig:
         return 24 - (len(self.switches) + bool(self.routers) - 1).bit_length()
 
     def index_of(self, switch: str) -> int:
-        """Return which /24 of the lab's range a switch has. Raises ValueError."""
+        """Return the position of a switch's /24 in the lab's range.
+
+        Raises:
+            ValueError: The lab has no such switch.
+        """
         return [other.name for other in self.switches].index(switch)
