@@ -1,7 +1,7 @@
-"""Test client for a running lab: kubectl, commands inside nodes, waits that report the last observed state.
+"""Tests drive a running lab through a `Cluster`, which runs commands, injects faults and measures traffic.
 
-Synchronous on purpose: a program that drives a lab from outside waits for one thing at a time. Every wait has a bound,
-which stretches up to fivefold while the machine is overloaded.
+Its methods are synchronous, because a test waits for one thing at a time. Every wait has a timeout, which stretches up to fivefold while
+the machine is overloaded.
 """
 
 from __future__ import annotations
@@ -51,15 +51,16 @@ PROGRAM_MEMBERS = ("kubeconfig", "kubectl", "kubectl_command", "moorings")
 
 
 class CommandFailed(MooringsError):
-    """A command ended with another exit code than 0; the text holds the command and its words."""
+    """A command exited with a code other than 0. The message has the command and its output."""
 
     def __init__(self, done: Done) -> None:
         super().__init__(f"{' '.join(map(str, done.args))}: exit code {done.returncode}\n{done.stdout}{done.stderr}")
         self.done = done
+        """The finished process, with its exit code and output."""
 
 
 class WaitTimeout(MooringsError):
-    """A condition did not hold in time; the text says what was seen last, and the cluster's last events."""
+    """A condition did not hold in time. From `Cluster.wait_for`, the message has the last result and the cluster's latest events."""
 
 
 class _KubectlTimeout(CommandFailed, WaitTimeout):
@@ -89,9 +90,13 @@ def _holds(result: object) -> bool:
 @methods_run_on_machine(but=("inside", "wait_for"))
 @dataclass(frozen=True, slots=True)
 class Cluster:
-    """A lab by its name.
+    """A client for a running lab.
 
-    Its methods import what they need when called, because every pytest run imports this module.
+    Timeouts are in seconds, and `namespace` is the Kubernetes namespace in which names are looked up. A device is a node, host, router or
+    switch. Methods import what they need when called, because every pytest run imports this module.
+
+    Attributes:
+        name: The lab's name, as `moorings list` shows it.
     """
 
     name: str
@@ -102,30 +107,58 @@ class Cluster:
         return layouts.root() / self.name / "kubeconfig"
 
     def moorings(self, *words: str, check: bool = True, timeout: float = 120) -> Done:
-        """Run `moorings WORDS --name NAME`; words after "--" stay last."""
+        """Run `moorings WORDS --name NAME` on this lab, and return its `Outcome`. Words after "--" stay last.
+
+        Raises:
+            CommandFailed: The command failed, and `check` is true.
+            CommandTimeout: The command did not finish in time.
+        """
         return run(self._moorings_command(*words), check=check, timeout=timeout)
 
     def fault(self, kind: str, node: str, **options: Unpack[FaultOptions]) -> Fault:
-        """Inject a fault of `moorings fault` now: `lab.fault("delay", "deploy/shop", peer="svc/db", port=5432, delay="300ms")`.
+        """Inject a fault now, as in `lab.fault("delay", "deploy/shop", peer="svc/db", port=5432, delay="300ms")`.
 
-        node: any target, such as a rack, a link or a label selector. Raises CommandFailed.
-        The fault lasts until its `heal()`, or the end of its `with` block, its test or fixture, or this process.
+        The fault lasts until its `heal()`, or until the end of its `with` block, its test or fixture, or this process.
+
+        Args:
+            kind: A kind of `moorings fault`, such as "partition" or "kill".
+            node: Any target, such as a node, a rack, a link or a label selector.
+            **options: The command's options, with `_` for `-`.
+
+        Raises:
+            CommandFailed: An argument is wrong, or the fault can't be injected.
         """
         from .faults import calls
 
         return calls.start(self.name, kind, node, options, self.moorings, in_process=self._is_local, failure=CommandFailed, run=run)
 
     def kubectl(self, *words: str, stdin: str = "", check: bool = True, timeout: float = 90) -> Done:
-        """Run the unmodified kubectl, for `timeout` or its own longer --timeout. Raises CommandTimeout, and CommandFailed with check."""
+        """Run the unmodified kubectl on this lab, and return its `Outcome`.
+
+        Raises:
+            CommandFailed: The command failed, and `check` is true.
+            CommandTimeout: The command outlasted `timeout`, or its own `--timeout` if that is longer.
+        """
         timeout = max(timeout, outcomes.kubectl_seconds(words))
         return run([*self.kubectl_command(), *words], stdin=stdin, check=check, timeout=timeout)
 
     def kubectl_command(self) -> list[str]:
-        """Return the words that start kubectl for this cluster. Raises NoKubectl."""
+        """Return the command line that starts kubectl for this lab.
+
+        Raises:
+            NoKubectl: The program is not installed.
+        """
         return [kubectl_program.require(), "--kubeconfig", str(self.kubeconfig)]
 
     def apply(self, text: str | os.PathLike[str], namespace: str = "default") -> None:
-        """Apply manifests as `kubectl apply` does: their text, or the Path of a file or directory. Raises CommandFailed."""
+        """Apply manifests with `kubectl apply`.
+
+        Args:
+            text: The manifests as a string, or the `Path` of a file or directory.
+
+        Raises:
+            CommandFailed: The manifests could not be applied.
+        """
         if isinstance(text, os.PathLike):
             flags = () if namespace == "default" else ("-n", namespace)  # with -n, kubectl refuses objects of other namespaces
             self.kubectl("apply", *flags, "-f", os.fspath(text))
@@ -133,16 +166,30 @@ class Cluster:
             self.kubectl("apply", "-n", namespace, "-f", "-", stdin=text)
 
     def get(self, *words: str) -> Any:
-        """Return what `kubectl get WORDS -o json` prints. Raises CommandFailed."""
+        """Return the decoded output of `kubectl get WORDS -o json`.
+
+        Raises:
+            CommandFailed: The command failed, for example because the object does not exist.
+        """
         return json.loads(self.kubectl("get", *words, "-o", "json").stdout)
 
     def delete(self, kind: str, *names: str, namespace: str = "default", wait: bool = True, timeout: float = 90) -> None:
-        """Delete objects as `kubectl delete KIND NAMES` does, and wait until they are gone. Raises CommandFailed, WaitTimeout."""
+        """Delete objects with `kubectl delete KIND NAMES`, and wait until they are gone unless `wait` is false.
+
+        Raises:
+            CommandFailed: The command failed, for example because an object does not exist.
+            WaitTimeout: The objects were not gone in time.
+        """
         objects = (kind, *names, "-n", namespace)
         self._kubectl_wait(("delete", *objects, f"--wait={str(wait).lower()}"), timeout, resume=("wait", "--for=delete", *objects))
 
     def create_namespace(self, name: str) -> None:
-        """Create a namespace, and wait for its ServiceAccount `default`, which pods need. Raises CommandFailed, WaitTimeout."""
+        """Create a namespace, and wait for its ServiceAccount `default`, which pods need.
+
+        Raises:
+            CommandFailed: The namespace can't be created.
+            WaitTimeout: The ServiceAccount did not appear.
+        """
         self.kubectl("create", "namespace", name)
         self.wait_for("default service account", lambda: self.get("serviceaccount", "default", "-n", name))
 
@@ -156,11 +203,21 @@ class Cluster:
         stdin: str = "",
         timeout: float | None = None,
     ) -> Done:
-        """Run a command in a pod, or in the first pod of "app=db", "sts/db" or "svc/db", even behind a partition.
+        """Run a command in a pod, even behind a partition, and return an `Outcome` that is true if it succeeded.
 
-        The result is true if the command succeeded. timeout: 90 seconds by default.
-        Raises CommandFailed with check, and even without it CommandTimeout, NoSuchEndpoint and NotStarted.
-        For a bare name without a timeout, a missing pod or program is a failed command, as with `kubectl exec`.
+        With a bare pod name and no timeout, a missing pod or program counts as a failed command, as with `kubectl exec`.
+
+        Args:
+            pod: A pod's name, or a selection such as "app=db", "sts/db" or "svc/db", whose first pod is used.
+            container: The container's name, or "" for the pod's default.
+            timeout: The time limit, 90 seconds by default.
+
+        Raises:
+            CommandFailed: The command failed, and `check` is true.
+            CommandTimeout: The command did not finish in time.
+            NoSuchEndpoint: No running pod or container matches.
+            NotStarted: The container is not running, or lacks the program.
+            ValueError: The command is empty, or the timeout is not above 0 and at most a day.
         """
         from .lab import LabError
         from .node.container_exec import NotStarted
@@ -188,16 +245,25 @@ class Cluster:
     def inside(self, source: str | Endpoint, *, namespace: str = "default") -> AbstractContextManager[None]:
         """Give a `with` block the network and DNS of a pod or device: `with lab.inside("client"): httpx.get("http://shop/")`.
 
-        It applies to any library, and to the threads and subprocesses that the block starts. Raises LabError.
+        This applies to any library, and to the threads and subprocesses that the block starts.
+
+        Raises:
+            LabError: The source can't be found or entered, the event loop is not asyncio's own, or another of its tasks is in such a block.
         """
         from .inside.block import Block
 
         return Block(self.name, source, namespace)
 
     def load_image(self, image: str | os.PathLike[str]) -> list[str]:
-        """Give all present and future nodes an archive, an OCI directory, or an image of the local Docker, Podman or containerd.
+        """Load images into all present and future nodes, and return their full names. The tag `latest` causes a `LabWarning`.
 
-        Return the full names of its images, and warn of the tag `latest`. Raises ImageError, NoSuchImage, LabError.
+        Args:
+            image: An archive, an OCI directory, or the name of an image in the local Docker, Podman or containerd.
+
+        Raises:
+            NoSuchImage: No runtime on this machine has an image of that name.
+            ImageError: The image can't be read or imported.
+            LabError: The lab can't be used.
         """
         from .lab import find_lab
         from .lifecycle import image_loading
@@ -208,7 +274,12 @@ class Cluster:
         return list(archive.names)
 
     def node(self, node: str, *command: str, check: bool = True, timeout: float = 60) -> str:
-        """Run a command inside a node and return its output."""
+        """Run a command inside a node, and return its standard output.
+
+        Raises:
+            CommandFailed: The command failed, and `check` is true.
+            CommandTimeout: The command did not finish in time.
+        """
         from . import node_entry
 
         words = ("exec", node, "--", *command)
@@ -223,7 +294,19 @@ class Cluster:
         return done.stdout
 
     def capture(self, target: str, filter: str = "", *, interface: str = "", count: int = 0, namespace: str = "default") -> Capture:
-        """Return a capture that is listening on a device, pod or link "A:B". filter: as for tcpdump. count: keep only the first so many."""
+        """Start to capture packets, and return the capture once it is listening.
+
+        Args:
+            target: A device, a pod, or a link as "A:B".
+            filter: A filter expression, as for tcpdump.
+            interface: One interface to listen on. The default is all of a device's links, or all of a pod's interfaces except lo.
+            count: Keep only this many packets from the start, or all for 0.
+
+        Raises:
+            InstrumentError: An argument is wrong, or the capture can't start.
+            LabError: The device or pod can't be found.
+            NotInTopology: The lab has no such link.
+        """
         from .instruments.captures.capture import Capture
         from .lab import find_lab
 
@@ -238,7 +321,17 @@ class Cluster:
         interface: str = "",
         namespace: str = "default",
     ) -> Answers:
-        """Send scapy's packets once from a device or pod, and return the answers. Addresses that they leave open are the source's."""
+        """Send crafted packets once from a device or pod, and return the answers.
+
+        Args:
+            packets: Up to 4,096 scapy packets, or strings in scapy's notation. Source addresses that they omit are filled in.
+            timeout: How long to wait for answers.
+            interface: The interface to send from. By default, the source's routes decide.
+
+        Raises:
+            InstrumentError: An argument is wrong, or a name can't be resolved.
+            LabError: The source can't be found.
+        """
         from .instruments.packets.sending import send
         from .lab import find_lab
 
@@ -258,9 +351,22 @@ class Cluster:
         expect: bytes | str = b"",
         namespace: str = "default",
     ) -> Load:
-        """Return a load that is sending `rate` requests a second from a device or pod to an http, https, tcp, udp, echo or dns URL.
+        """Start to send requests at a steady rate, and return the running load.
 
-        timeout: of each request. wait: for a first answer, before counting begins; 0: begin at once. expect: part of every answer.
+        Args:
+            url: The target, with the scheme http, https, tcp, udp, echo or dns.
+            source: The device or pod that sends.
+            rate: The requests per second.
+            timeout: The time limit of each request.
+            wait: How long to wait for a first good answer before counting begins, or 0 to begin at once.
+            keep_alive: Whether to reuse HTTP connections and UDP sockets, including those for DNS.
+            headers: Additional HTTP headers.
+            payload: The data to send. It makes an HTTP request a POST.
+            expect: The data that every answer must contain.
+
+        Raises:
+            InstrumentError: An argument is wrong, the host can't be resolved, or no good answer came within `wait`.
+            LabError: The source can't be found.
         """
         from .instruments.loads import load, targets
         from .lab import find_lab
@@ -269,16 +375,26 @@ class Cluster:
         return load.start(find_lab(self.name), url, target, source, rate=rate, timeout=timeout, wait=wait, namespace=namespace)
 
     def mixed_load(self, parts: Sequence[Traffic], source: str | Endpoint, *, wait: float = 30, namespace: str = "default") -> Load:
-        """Return a load that is sending several kinds of request from one process. Its figures are sums; `report.parts` has each part's."""
+        """Start to send several kinds of request from one process. The other arguments and the errors are as for `load`.
+
+        Args:
+            parts: From 1 to 100 kinds of request. The load's figures are their sums, and `report.parts` has those of each.
+        """
         from .instruments.loads import load
         from .lab import find_lab
 
         return load.start_mixed(find_lab(self.name), parts, source, wait=wait, namespace=namespace)
 
     def wait_for(self, what: str, look: Callable[[], Any], timeout: float = 30) -> Any:
-        """Call look until it returns something true; return that. Raises WaitTimeout.
+        """Call a function until it returns a true value, and return that value.
 
-        A command that fails or times out, a LookupError, and a pod that does not run mean "not yet".
+        Args:
+            what: A description of the condition, for the error message.
+            look: The function. A command that fails or times out, a `LookupError`, and a pod that is not running all mean "not yet".
+
+        Raises:
+            WaitTimeout: The condition did not hold in time.
+            TypeError: The function returned something that is always true, such as a coroutine or a generator.
         """
         from .endpoints import NoSuchEndpoint
         from .node.container_exec import NotStarted
@@ -308,7 +424,19 @@ class Cluster:
         timeout: float = 2,
         namespace: str = "default",
     ) -> Trace:
-        """Follow a real packet and its reply: `lab.trace("client", "svc/shop:80").drop` says where it ended and why. Raises LabError."""
+        """Follow a real packet and its reply. For example, `lab.trace("client", "svc/shop:80").drop` says where it ended and why.
+
+        Args:
+            source: The pod, node, host or router that sends.
+            destination: A device, pod, Service or address, optionally with ":PORT".
+            protocol: "tcp", "udp" or "icmp". The default is the Service's protocol, or else TCP with a port and ICMP without.
+            size: The size of the IP packet, from 80 to 65,000 bytes, or 0 for the default.
+            family: The IP version, 4 or 6. By default, one that both ends have is preferred.
+            timeout: How long to wait for the reply.
+
+        Raises:
+            LabError: An end can't be found, or no such packet can be sent.
+        """
         from .lab import find_lab
         from .tracing.tracer import trace
 
@@ -327,16 +455,31 @@ class Cluster:
         timeout: float = 2,
         namespace: str = "default",
     ) -> Matrix:
-        """Probe all combinations: `lab.reachability("app=web", "db", [5432, "icmp"]).assert_all("reached")`. Raises LabError."""
+        """Probe every combination of source, destination and port. The other arguments are as for `trace`.
+
+        For example, `lab.reachability("app=web", "db", [5432, "icmp"]).assert_all("reached")`.
+
+        Args:
+            sources: Names or selectors, or None for all nodes, all hosts and the namespace's pods.
+            destinations: The same as for `sources`, or Services or addresses. Each may have its own ":PORT".
+            ports: Ports such as 80, "udp/53" or "icmp". The default is a Service's own ports, and otherwise ICMP.
+
+        Raises:
+            LabError: An end can't be found, an argument is wrong, or there are too many combinations.
+        """
         from .lab import find_lab
         from .tracing.reachability import measure
 
         return measure(find_lab(self.name), sources, destinations, ports, size=size, family=family, timeout=timeout, namespace=namespace)
 
     def wait_ready(self, *pods: str, namespace: str = "default", timeout: float = 60) -> None:
-        """Wait until pods are Ready: "web", "app=web", "deploy/web" or "svc/web". Raises CommandFailed.
+        """Wait until pods are Ready. A selection needs at least one pod, and a workload needs a complete rollout.
 
-        A selection needs at least one pod, and a workload a complete rollout. A bare name must exist already, as for `kubectl wait`.
+        Args:
+            *pods: Names or selections, such as "web", "app=web", "deploy/web" or "svc/web".
+
+        Raises:
+            CommandFailed: The pods were not Ready in time. As with `kubectl wait`, bare names also fail if they don't exist yet.
         """
         if any(map(name_grammar.parse, pods)):
             self._wait_for_selections(pods, namespace, timeout)

@@ -1,4 +1,4 @@
-"""Results of the commands that tests run, made so that a failure can't pass for a success."""
+"""These types report the results of a test's commands, so that a failure can't pass for a success."""
 
 import re
 import subprocess
@@ -19,7 +19,7 @@ MOORINGS_REFUSAL = re.compile(r"^moorings: .*", re.MULTILINE)
 
 
 class LabWarning(UserWarning):
-    """A test may not test what it says."""
+    """A warning that a test may not test what it intends, for example because a command never started."""
 
 
 class Outcome(subprocess.CompletedProcess[str]):

@@ -1,4 +1,4 @@
-"""Fixtures of moorings labs for pytest, there as soon as moorings is installed.
+"""This pytest plugin provides labs as fixtures, and is active as soon as moorings is installed.
 
     lab            a cluster for the whole session: that of the setting `lab_file`, else one server and three nodes
     namespace      a Kubernetes namespace of that lab for one test, deleted afterwards
@@ -136,10 +136,19 @@ def temporary_lab(
     name: str = "",
     flags: Sequence[str] = (),
 ) -> Iterator[Cluster]:
-    """Make a lab for a block, then take it down and fail if anything of it is left. Raises CommandFailed, MooringsError.
+    """Create a lab for a `with` block. Afterwards, take it down, and fail the test if anything of it is left.
 
-    source, like, empty: as for `make_lab`. name: by default a new one. flags: more for `moorings up`.
-    request: that of the calling fixture or test. With it, --lab-keep applies, and the test is skipped if labs can't run.
+    Args:
+        source: The cluster file, as text, a path, an example's name or a dict.
+        request: The calling fixture's or test's request. With it, `--lab-keep` applies, and the test is skipped if labs can't run.
+        like: "gce", "aws" or "metal", to get a `PlatformLab` as `moorings up --like` creates it.
+        empty: With `like`, whether to create only the platform, without a cluster.
+        name: The lab's name. By default, a new one is generated.
+        flags: Additional flags for `moorings up`.
+
+    Raises:
+        CommandFailed: `moorings up` failed.
+        MooringsError: The cluster file is missing or invalid, or labs can't run here.
     """
     if request:
         rights.require()
@@ -193,7 +202,7 @@ def _configured_file(config: pytest.Config) -> str:
 
 @pytest.fixture(scope="session")
 def lab(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    """Return the session's cluster; with pytest-xdist each worker makes its own, unless --lab-reuse names one."""
+    """Provide one lab for the whole session. With pytest-xdist, each worker creates its own, unless `--lab-reuse` names one."""
     from . import layout
 
     rights.require()
@@ -220,7 +229,7 @@ def lab(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 
 @pytest.fixture(autouse=True)
 def lab_backends(request: pytest.FixtureRequest) -> Iterator[dict[str, str]]:
-    """Return the marker's backends by port. `lab` is swapped to them for the test, and `make_lab` creates its labs with them."""
+    """Provide the backends that the marker `lab_backends` chose, by port. `lab` is swapped to them, and `make_lab` uses them."""
     selections = _selections(request)
     with ExitStack() as stack:
         if selections and "lab" in request.fixturenames:
@@ -237,7 +246,7 @@ def lab_backends(request: pytest.FixtureRequest) -> Iterator[dict[str, str]]:
 
 @pytest.fixture
 def namespace(lab: Cluster) -> Iterator[str]:
-    """Return the name of a fresh Kubernetes namespace."""
+    """Provide the name of a new Kubernetes namespace in the session's lab, which is deleted after the test."""
     name = f"n{os.getpid()}-{next(counter)}"
     lab.create_namespace(name)
     yield name
@@ -246,9 +255,9 @@ def namespace(lab: Cluster) -> Iterator[str]:
 
 @pytest.fixture
 def make_lab(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Callable[..., Cluster]]:
-    """Return a function that makes a lab from a cluster file: its text, its path, an example's name, or a dict.
+    """Provide a function that creates labs, which are removed after the test.
 
-    With like="gce", "aws" or "metal", and perhaps empty=True, it returns a `PlatformLab`, as `moorings up --like` makes it.
+    The function takes `source`, `like` and `empty` as `temporary_lab` does, and returns a `Cluster`, or with `like` a `PlatformLab`.
     """
 
     def build(source: Source = "", *, text: str = "", like: str = "", empty: bool = False) -> Cluster:

@@ -1,4 +1,4 @@
-"""A Kubernetes API in the test's own process: the server's code on a store in memory, without HTTP, starting in milliseconds."""
+"""Tests can run the real API server in their own process. It uses a store in memory and no HTTP, and starts in milliseconds."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -31,21 +31,23 @@ DEFAULT = ClusterConfig()
 
 
 class InMemoryApi:
-    """An API server of one test. No controller runs unless the test runs it, and no node: pods stay as they are written."""
+    """An API server for one test. It has no nodes, and only the controllers that the test runs, so pods stay as they are written."""
 
     def __init__(self, core: RestStorage, definitions: CrdController) -> None:
         self.core = core
-        """The server's own parts, for tests of moorings itself"""
+        """The server's own parts, for tests of moorings itself."""
         self._definitions = definitions
         self._access = UnionAuthorizer({"rbac": RbacAuthorizer(core.cache)})
         self.client = UserClient(core, self._access, ADMINISTRATOR, definitions=definitions)
-        """A client that may do everything"""
+        """A client that may do everything."""
 
     def client_of(self, user: str, *groups: str) -> UserClient:
-        """Return the client of a user, or of a service account "system:serviceaccount:NAMESPACE:NAME". RBAC decides what it may do.
+        """Return a client that acts as a user in the given groups, with the permissions that RBAC grants.
 
-        There are no roles but those that the test creates. What a server refuses by the content of a write, such as NodeRestriction
-        and the escalation of privileges, is not refused here.
+        Only the roles that the test creates exist. Checks on a write's content, such as NodeRestriction and privilege escalation, are off.
+
+        Args:
+            user: A user's name, or "system:serviceaccount:NAMESPACE:NAME" for a service account.
         """
         if user.startswith(SERVICE_ACCOUNT):
             groups = (*groups, "system:serviceaccounts", f"system:serviceaccounts:{user.removeprefix(SERVICE_ACCOUNT).partition(':')[0]}")
@@ -54,7 +56,11 @@ class InMemoryApi:
     async def create(self, *objects: Object) -> Object:
         """Create objects of any kind in order, with their status if they have one, and return the last as stored.
 
-        Without a namespace they are created in "default". An unknown field is an error. A CustomResourceDefinition is served on return.
+        The default namespace is "default". A CustomResourceDefinition is served by the time that the call returns.
+
+        Raises:
+            ApiError: The API refuses an object, for example because of an unknown kind or field.
+            TypeError: No object was given.
         """
         if not objects:
             raise TypeError("create() needs an object")
@@ -67,7 +73,7 @@ class InMemoryApi:
 
     @asynccontextmanager
     async def running(self, *controllers: Controller) -> AsyncIterator[None]:
-        """Run controllers until the end of the block. What ends them before ends the block, and is raised."""
+        """Run controllers during an `async with` block. An error that stops them also ends the block, and is raised from it."""
         from moorings_core.kubernetes.controllers.manager import Manager
 
         manager = Manager(LocalClient(self.core, ADMINISTRATOR), self.core.config, resources=[])
@@ -105,9 +111,10 @@ class InMemoryApi:
 
 @asynccontextmanager
 async def in_memory_api(config: ClusterConfig = DEFAULT) -> AsyncIterator[InMemoryApi]:
-    """Start an API server in this process, with the namespaces and priority classes that every cluster has; stop it at the end.
+    """Run an API server in this process during an `async with` block, with the standard namespaces and priority classes.
 
-    config: the cluster file, for what the API takes from it, as the ranges of Services.
+    Args:
+        config: The cluster file, from which the API takes settings such as the Service ranges.
     """
     core = RestStorage(config, MemoryStore())
     await core.cache.load()

@@ -1,6 +1,7 @@
-"""Builders of valid Kubernetes objects: arguments for what tests vary, and any other field of the spec by its own name.
+"""These functions build valid Kubernetes objects for tests, as in `pod("web-1", node="n1", ready=True, hostNetwork=True)`.
 
-`pod("web-1", node="n1", ready=True, hostNetwork=True)`. `metadata` takes what has no argument: `metadata={"annotations": {...}}`.
+Named arguments cover what tests often vary. Other keywords become fields of the spec, and `metadata` adds fields to the metadata, as in
+`metadata={"annotations": {...}}`.
 """
 
 from collections.abc import Mapping, Sequence
@@ -9,7 +10,9 @@ from typing import Any
 from moorings_core.ports.objects import Object
 
 Labels = Mapping[str, str]
+"""Label values by key."""
 IMAGE = "registry.example/app:1"
+"""The default image, a placeholder that can't be pulled."""
 
 
 def pod(
@@ -28,9 +31,16 @@ def pod(
     metadata: Object | None = None,
     **spec: Any,
 ) -> Object:
-    """Return a pod with one container "main", unless the spec's `containers` are given.
+    """Return a Pod with one container named "main", unless the spec's `containers` are given.
 
-    container: further fields of that container. phase, ready and ip are the status; ready implies the phase Running.
+    Args:
+        node: The node that it is bound to.
+        requests: The container's resource requests, such as `{"cpu": "100m"}`.
+        container: Additional fields of the container.
+        phase: The phase in its status. The default is "Running" if `ready` is given.
+        ready: The status of the conditions Ready and ContainersReady, or None to omit them.
+        ip: The address in its status.
+        owner: Its controller, as the API has returned it.
     """
     main: Object = {"name": "main", "image": image} | ({"resources": {"requests": dict(requests)}} if requests else {})
     main |= container or {}
@@ -59,7 +69,7 @@ def node(
     metadata: Object | None = None,
     **spec: Any,
 ) -> Object:
-    """Return a node with its status; cpu, memory and pods are its capacity, all of it allocatable."""
+    """Return a Node with its status. `cpu`, `memory` and `pods` are its capacity, all of it allocatable, and `ip` is its InternalIP."""
     resources = {"cpu": cpu, "memory": memory, "pods": pods}
     addresses = [{"type": "InternalIP", "address": ip}, {"type": "Hostname", "address": name}]
     condition = {"type": "Ready", "status": str(ready), "reason": "KubeletReady" if ready else "KubeletNotReady"}
@@ -78,7 +88,12 @@ def service(
     metadata: Object | None = None,
     **spec: Any,
 ) -> Object:
-    """Return a Service; its selector is {"app": name} unless another one is given. ports: numbers of TCP ports, or whole entries."""
+    """Return a Service.
+
+    Args:
+        selector: The labels of its pods, `{"app": name}` by default.
+        ports: TCP port numbers, or complete entries of `spec.ports`.
+    """
     chosen = {"selector": {"app": name} if selector is None else dict(selector), "ports": _ports(ports)}
     return _object("v1", "Service", name, namespace, labels, metadata) | {"spec": chosen | spec}
 
@@ -95,7 +110,14 @@ def endpoint_slice(
     labels: Labels | None = None,
     metadata: Object | None = None,
 ) -> Object:
-    """Return an EndpointSlice of a Service with one endpoint for each address; the addresses are of one family."""
+    """Return an EndpointSlice for the named Service.
+
+    Args:
+        addresses: The address of each endpoint, all in one IP family.
+        name: The slice's name, "SERVICE-1" by default.
+        ports: TCP port numbers, or complete entries.
+        node: The node that all endpoints are on.
+    """
     placed = {"nodeName": node} if node else {}
     conditions = {"ready": ready, "serving": ready, "terminating": False}
     own = {"kubernetes.io/service-name": service} | dict(labels or {})
@@ -117,7 +139,12 @@ def claim(
     metadata: Object | None = None,
     **spec: Any,
 ) -> Object:
-    """Return a PersistentVolumeClaim. storage_class None: the default class; volume: the name of the volume it is bound to."""
+    """Return a PersistentVolumeClaim.
+
+    Args:
+        storage_class: The name of its class, or None for the default class.
+        volume: The name of the volume that it is bound to.
+    """
     own: Object = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": size}}}
     own |= {} if storage_class is None else {"storageClassName": storage_class}
     own |= {"volumeName": volume} if volume else {}
@@ -135,7 +162,11 @@ def volume(
     metadata: Object | None = None,
     **spec: Any,
 ) -> Object:
-    """Return a PersistentVolume of a CSI driver, whose handle is the volume's name; claim: the claim that it is for."""
+    """Return a PersistentVolume of a CSI driver, with its name as the volume handle.
+
+    Args:
+        claim: The PersistentVolumeClaim that it is reserved for.
+    """
     own: Object = {"capacity": {"storage": size}, "accessModes": ["ReadWriteOnce"]} | (
         {"storageClassName": storage_class} if storage_class else {}
     )
@@ -177,7 +208,12 @@ def config_map(
 
 
 def owner_reference(owner: Object, *, controller: bool = True) -> Object:
-    """Return a reference to an object that the API has returned, for its dependents' metadata.ownerReferences."""
+    """Return an entry for a dependent's `metadata.ownerReferences`.
+
+    Args:
+        owner: The owner as the API has returned it, with its UID.
+        controller: The value of both `controller` and `blockOwnerDeletion`.
+    """
     metadata = owner["metadata"]
     about = {"apiVersion": owner["apiVersion"], "kind": owner["kind"], "name": metadata["name"], "uid": metadata["uid"]}
     return about | {"controller": controller, "blockOwnerDeletion": controller}

@@ -1,5 +1,7 @@
-"""For pytest, there as soon as moorings is installed: the fixture `api`, an API server in the test's process, which needs pytest-asyncio,
-and the promise of the port beside each failure of a contract (moorings_testing.contracts)."""
+"""This pytest plugin provides the fixture `api`, and is active as soon as moorings is installed.
+
+When a test of `moorings_testing.contracts` fails, it also shows what the port promises.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +23,7 @@ else:
 
     @pytest_asyncio.fixture
     async def api() -> AsyncIterator[InMemoryApi]:
-        """Return an API server of one test."""
+        """Provide a new API server in the test's own process. This fixture needs pytest-asyncio."""
         from .api import in_memory_api
 
         async with in_memory_api() as started:

@@ -17,10 +17,15 @@ async def until(condition: Callable[[], Awaitable[T]], message: str = ..., *, ti
 @overload
 async def until(condition: Callable[[], T], message: str = ..., *, timeout: float = ...) -> T: ...
 async def until(condition: Callable[[], Any], message: str = "the condition", *, timeout: float = 30) -> Any:
-    """Call a function, which may be a coroutine function, until it returns something true; return that.
+    """Call a function until it returns a true value, and return that value.
 
-    NotFound counts as "not yet": the object may still be created. Raises TimeoutError after `timeout` seconds, with the message and
-    the last result. On an overloaded machine it waits up to five times as long.
+    Args:
+        condition: A plain or coroutine function. `NotFound` counts as "not yet", since the object may still be created.
+        message: A description of the condition, for the error.
+        timeout: The time limit in seconds, which stretches up to fivefold on an overloaded machine.
+
+    Raises:
+        TimeoutError: The condition did not hold in time. The error has the message and the last result.
     """
     last: object = "no result"
     polling = patience.Polling(POLL_SECONDS)

@@ -1,4 +1,7 @@
-"""The user's check file: its decorators, and how it is loaded."""
+"""A check file tells `moorings explore` about an application, with decorated functions that each take the lab as their argument.
+
+The decorators raise `TypeError` for an unsuitable function, such as a coroutine, and `ValueError` for a time outside 0 to 3,600 seconds.
+"""
 
 from __future__ import annotations
 
@@ -80,9 +83,12 @@ def workload(function: Function, /) -> Function: ...
 @overload
 def workload(*, every: float = 0.2) -> Callable[[Function], Function]: ...
 def workload(function: Function | None = None, /, *, every: float = 0.2) -> Any:
-    """Declare a client's request, which is repeated in a thread of its own with pauses of `every` seconds.
+    """Declare a client's request, which is repeated in its own thread.
 
-    An exception or False is a failed request. That is a finding unless a fault explains it, or if it lasts after healing.
+    The request fails if it raises or returns False. That is a finding if no fault explains it, or if it continues after healing.
+
+    Args:
+        every: The pause between calls, in seconds.
     """
     return _declare(function, Role.WORKLOAD, every)
 
@@ -92,9 +98,12 @@ def always(function: Function, /) -> Function: ...
 @overload
 def always(*, every: float = 0.5) -> Callable[[Function], Function]: ...
 def always(function: Function | None = None, /, *, every: float = 0.5) -> Any:
-    """Declare a check that holds at all times. It is repeated in a thread of its own, with pauses of `every` seconds.
+    """Declare a check that must hold at all times, which is repeated in its own thread.
 
-    AssertionError or False is a finding. Any other exception means that it could not look, which is allowed until the lab has recovered.
+    An `AssertionError` or False is a finding. Other exceptions mean that it could not check, which is allowed until the lab recovers.
+
+    Args:
+        every: The pause between calls, in seconds.
     """
     return _declare(function, Role.ALWAYS, every)
 
@@ -113,9 +122,12 @@ def step(function: Function, /) -> Function: ...
 @overload
 def step(*, harmless: bool = False) -> Callable[[Function], Function]: ...
 def step(function: Function | None = None, /, *, harmless: bool = False) -> Any:
-    """Declare a step that the search draws like its own. A generator's `yield` lasts for a drawn time, and the code after it heals.
+    """Declare a custom step, which the search picks at random like its built-in ones.
 
-    harmless: no request may fail because of it.
+    If the function is a generator, it pauses at its `yield` for a random time, and the code after that heals the step.
+
+    Args:
+        harmless: Whether requests must keep succeeding despite the step.
     """
     return _declare(function, Role.STEP, 0, is_harmless=harmless)
 

@@ -16,10 +16,17 @@ SWAPS = {"swap-network": "network", "swap-proxy": "services", "swap-storage": "s
 
 @dataclass(init=False, slots=True)
 class Step:
-    """A fault, an operation, or a step of the check file: `Step("partition", "deploy/shop", peer="svc/db", duration=4)`.
+    """A fault, an operation, or a step of the check file, such as `Step("partition", "deploy/shop", peer="svc/db", duration=4)`.
 
-    at: the time after the start of its round. duration: until it is healed. Both are seconds, or texts such as "500ms".
-    options: for a fault, those of `lab.fault`. Raises ValueError.
+    Args:
+        kind: The name of the fault, operation or custom step.
+        target: What it acts on.
+        at: When it begins after the start of its round, in seconds or as a text such as "500ms".
+        duration: The time until it is healed, in the same form.
+        **options: Its options. For a fault, they are those of `Cluster.fault`.
+
+    Raises:
+        ValueError: A time is malformed, or outside 0 to 3,600 seconds.
     """
 
     kind: str
@@ -36,12 +43,12 @@ class Step:
         self.options = options
 
     def timed(self, at: float, duration: float) -> Step:
-        """Return the same step at other times."""
+        """Return a copy of the step with another start and duration, in seconds."""
         return Step(self.kind, self.target, at=at, duration=duration, **self.options)
 
     @property
     def variety(self) -> str:
-        """Its kind, with the program or component that makes it another kind of failure."""
+        """The step's kind, followed by the program or component that it affects, if any, as in "kill-agent"."""
         part = self.options.get("program") or self.options.get("component")
         return f"{self.kind}-{part}" if part else self.kind
 

@@ -48,10 +48,18 @@ CPU_WEIGHT = 4
 
 
 class Trial:
-    """A `with` block in which a lab is judged. Entering it starts the canaries and the workloads, and waits until all is well.
+    """A context manager that plays steps in a lab while checks, called judges, watch it.
 
-    checks: the path of a check file. recovery: the seconds that a lab gets after healing. ignore: names of built-in judges.
-    Entering it and `play` raise Violation, which is an AssertionError.
+    Entering it starts the built-in test pods (the canaries) and the workloads, and waits until the lab is healthy.
+
+    Args:
+        checks: The path of a check file.
+        recovery: The seconds that the lab gets to recover after healing.
+        ignore: The built-in judges to turn off: "requests", "policy", "encryption", "volumes", "api", "status", "leaks" or "operations".
+
+    Raises:
+        BadSearch: The check file or a judge's name is wrong.
+        Violation: On entering the block, a check fails or the lab does not become healthy.
     """
 
     def __init__(
@@ -69,8 +77,9 @@ class Trial:
         self._exits = ExitStack()
         self._judges: list[Judge] = []
         self.stage = Stage(lab, find_lab(lab.name))
+        """The state that the steps and the judges share."""
         self.performances: list[Performance] = []
-        """those of the last round"""
+        """The execution of each step of the last round."""
 
     def __enter__(self) -> Self:
         with ExitStack() as exits:
@@ -93,9 +102,15 @@ class Trial:
         self._exits.close()
 
     def play(self, *steps: Step) -> None:
-        """Take some steps, each at its time, then heal them and judge the lab.
+        """Play one round: take each step at its time, heal them all, and judge the lab.
 
-        Raises Violation, and StepRefused if no step can be taken. Warns with SkippedStep if some can't.
+        Raises:
+            Violation: A check failed.
+            StepRefused: None of the steps could be taken.
+            BadSearch: There is no step, a kind is unknown, or the call is outside the `with` block.
+
+        Warns:
+            SkippedStep: Some of the steps could not be taken.
         """
         self._require_valid(steps)
         self.performances = []

@@ -6,9 +6,14 @@ from moorings_core.ports.errors import MooringsError
 
 
 class Violation(AssertionError):
-    """A promise was broken.
+    """The `AssertionError` that a trial raises when a check fails.
 
-    since: when the failure began, in seconds since the epoch. is_certain: whether no lack of CPU time could have caused it.
+    Attributes:
+        promise: What should have held.
+        detail: What was observed instead.
+        noticed: When the failure was noticed, in seconds since the epoch.
+        since: When it began, in seconds since the epoch. The default is `noticed`.
+        is_certain: Whether a lack of CPU time is ruled out as the cause.
     """
 
     def __init__(self, promise: str, detail: str, *, since: float | None = None, is_certain: bool = False) -> None:

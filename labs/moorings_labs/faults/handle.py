@@ -19,14 +19,19 @@ class IneffectiveFault(UserWarning):
 
 @methods_run_on_machine()
 class Fault:
-    """A fault of a lab. It can be read during its block and after it, while the lab exists."""
+    """A fault that `Cluster.fault` has injected. It heals at the end of a `with` block, and stays readable while the lab exists.
+
+    Args:
+        end: A function that heals the fault, and returns a warning or "".
+    """
 
     def __init__(self, lab: str, fault_id: str, end: Callable[[], str] | None = None) -> None:
-        """`end` heals the fault, and returns a warning or an empty text."""
         self._lab = lab
         self.id = fault_id
+        """The fault's ID, or "" for a dry run."""
         self._end = end if fault_id else None  # a dry run has no ID
         self.has_block = False
+        """Whether a `with` block is responsible for healing the fault."""
         self._is_healed = False
         if self._end and _scopes:
             _scopes[-1].faults.append(self)
@@ -41,7 +46,14 @@ class Fault:
         self._heal(warns=failure is None)  # as an error, the warning would hide the failure
 
     def heal(self) -> None:
-        """End the fault, and wait for what it has stopped. A second call does nothing. Raises CommandFailed; warns IneffectiveFault."""
+        """End the fault, and wait until whatever it stopped is back. A second call does nothing.
+
+        Raises:
+            CommandFailed: The fault can't be healed.
+
+        Warns:
+            IneffectiveFault: The fault missed the application's traffic.
+        """
         self._heal(warns=True)
 
     def _heal(self, *, warns: bool) -> None:
@@ -56,7 +68,11 @@ class Fault:
 
     @property
     def record(self) -> FaultRecord:
-        """All that is known of it now. Raises LabError."""
+        """The lab's current record of the fault.
+
+        Raises:
+            LabError: The lab is gone, or no longer keeps the record.
+        """
         from moorings_labs.lab import LabError, find_lab
         from moorings_labs.lifecycle.locks import faults_locked
 

@@ -16,22 +16,39 @@ from moorings_labs.platform_record import CLIENT
 
 @dataclass(frozen=True, slots=True)
 class PlatformLab(Cluster):
-    """A lab that imitates a platform. On an empty one, use `client` for kubectl too."""
+    """A lab that imitates a platform, as `moorings up --like` creates it. On an empty one, run kubectl through `client` too."""
 
     def client(self, *command: str, check: bool = True, timeout: float = 600) -> Done:
-        """Run a command on the client outside, in the current directory. Raises CommandFailed with check."""
+        """Run a command on the client host outside the cluster, in the current directory, and return its `Outcome`.
+
+        Raises:
+            CommandFailed: The command failed, and `check` is true.
+            CommandTimeout: The command did not finish in time.
+        """
         return self.moorings("exec", CLIENT, "--", *command, check=check, timeout=timeout)
 
     def cloud(self) -> cloud_process.Report:
-        """Return the cloud's instances, routes, health checks and other resources. Raises LabError."""
+        """Return the cloud's instances, routes, health checks and other resources.
+
+        Raises:
+            LabError: The lab's cloud is not running, or does not answer.
+        """
         return cloud_process.ask(layout.find(self.name))
 
     def address_of(self, ingress: Mapping[str, str]) -> str:
-        """Return the address for an entry of a Service's status.loadBalancer.ingress. Raises KeyError while a name is not known."""
+        """Return the IP address for an entry of a Service's `status.loadBalancer.ingress`.
+
+        Raises:
+            KeyError: The cloud does not know the entry's host name yet.
+        """
         return ingress.get("ip") or self.cloud()["balancers"][ingress["hostname"]]
 
     def fetch(self, address: str, path: str = "/", *, port: int = 80, source: str = "", timeout: float = 2) -> str:
-        """Return the body that the client gets by HTTP, "HTTP 404" and so on for a refusal, "" without an answer."""
+        """Send an HTTP GET from the client host, optionally from its address `source`.
+
+        Returns:
+            The body for the status 200, a text such as "HTTP 404" for any other, or "" if there is no answer.
+        """
 
         def get() -> str:
             connection = http.client.HTTPConnection(address, port, timeout=timeout, source_address=(source, 0))

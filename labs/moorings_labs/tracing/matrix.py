@@ -29,13 +29,22 @@ class Cell:
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Matrix:
-    """True if everything was reached. aliases: the full names behind each text that the caller gave."""
+    """The result of `Cluster.reachability`. It is true if every probe reached its destination.
+
+    Attributes:
+        cells: The outcome of each probe. `matrix[source, destination, port]` looks one up.
+        aliases: The full names behind each name or selector that the caller gave.
+    """
 
     cells: tuple[Cell, ...]
     aliases: Mapping[str, set[str]]
 
     def select(self, source: str = "*", destination: str = "*", port: str | int = "*") -> list[Cell]:
-        """Return the cells that match. Raises KeyError if there is none, so that a typo cannot pass a test."""
+        """Return the cells that match a source, destination and port, where "*" matches all.
+
+        Raises:
+            KeyError: No cell matches. This keeps a typo from passing a test.
+        """
         if port == "*":
             destination, own_port = split_port(destination)
             port = own_port or "*"
@@ -50,7 +59,16 @@ class Matrix:
         return cells
 
     def assert_all(self, outcome: Outcome = "reached", but: Mapping[Key, Outcome] | None = None) -> None:
-        """Raise AssertionError, with the table, unless all cells have an outcome. but: exceptions; later ones win."""
+        """Assert that all probes have the given outcome.
+
+        Args:
+            but: The exceptions, keyed by `(source, destination)` or `(source, destination, port)`. Later entries win.
+
+        Raises:
+            AssertionError: A probe has another outcome. The message includes the table.
+            KeyError: An exception matches no probe.
+            ValueError: An outcome is not "reached", "refused" or "dropped".
+        """
         __tracebackhide__ = True
         expectations = dict.fromkeys(self.cells, outcome)
         for key, exception in (but or {}).items():

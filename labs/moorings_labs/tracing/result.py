@@ -42,7 +42,18 @@ class Hop:
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Trace:
-    """What became of a packet. True if it reached its destination."""
+    """The route and fate of a packet that `Cluster.trace` has sent. It is true if the packet reached its destination.
+
+    Attributes:
+        source: Who sent the packet.
+        destination: Where it was sent.
+        protocol: The packet's protocol.
+        outcome: "reached", "refused" or "dropped".
+        hops: Each pass of the packet through a device or pod.
+        reply_hops: Each pass of the reply.
+        drop: Where and why the packet or its reply was stopped, or None.
+        notes: Further remarks for the reader.
+    """
 
     source: str
     destination: str
@@ -60,7 +71,7 @@ class Trace:
 
     @property
     def reply_path(self) -> list[str]:
-        """The same for the reply, which may be a reset or an ICMP error."""
+        """The devices and pods that the reply passed. The reply may be a reset or an ICMP error."""
         return [device for device, _ in groupby(hop.device for hop in self.reply_hops)]
 
     def __bool__(self) -> bool:

@@ -31,14 +31,17 @@ POLL_SECONDS = 0.02
 
 
 class Capture(Measurement, Sequence["Packet"]):
-    """The packets so far, decoded by scapy when they are read. Listens from its creation until `stop`, or the end of a `with` block."""
+    """The sequence of packets captured so far, which scapy decodes when they are read.
+
+    It listens until `stop`, or the end of a `with` block. `Cluster.capture` creates it, and describes the arguments and errors.
+    """
 
     def __init__(self, lab: Lab, target: str, expression: str, *, interface: str, count: int, namespace: str) -> None:
-        """See `Cluster.capture`. Raises InstrumentError, LabError, NotInTopology."""
         require_range("count", count, 0, MAX_COUNT)
         program = _compile(expression)
         point = points.find(lab, target, interface, namespace)
         self.interfaces = tuple(point.senders)
+        """The names of the interfaces that it listens on."""
         self._layout = lab.layout
         self._title = point.name + (expression and f" ({expression})")
         self._frames: list[Frame] = []
@@ -46,6 +49,7 @@ class Capture(Measurement, Sequence["Packet"]):
         self._file = files.create(lab.layout, point.name)
         weakref.finalize(self, self._file.close)
         self.path = Path(self._file.name)
+        """The pcapng file, which may be pruned after the capture stops. Use `save` to keep it."""
         plan = Plan(lab.state.name, f"capture on {self._title}", point, program, self.path, files.MAX_FILE_BYTES, count)
         try:
             self._worker: Worker[Report] = Worker(plan.title, f"{__package__}.recorder", plan)
@@ -54,6 +58,7 @@ class Capture(Measurement, Sequence["Packet"]):
             self.path.unlink(missing_ok=True)
             raise
         self.pid = self._worker.pid
+        """The ID of the recording process."""
         journal.append(lab.layout, "capture", f"{self._title}: started")
 
     def __len__(self) -> int:
@@ -75,7 +80,11 @@ class Capture(Measurement, Sequence["Packet"]):
         return self._decode(frames[index])
 
     def stop(self) -> Report:
-        """Stop listening, and finish the file. Warns if packets are missing."""
+        """Stop listening, finish the file, and return the final counts.
+
+        Warns:
+            IncompleteMeasurement: Packets are missing from the capture.
+        """
         if self._file.closed:
             return self.report
         with self._file:
@@ -88,17 +97,25 @@ class Capture(Measurement, Sequence["Packet"]):
 
     @property
     def report(self) -> Report:
-        """The counts as of now. Raises InstrumentError if the recorder has died."""
+        """The current counts of packets.
+
+        Raises:
+            InstrumentError: The recording process has died.
+        """
         return self._worker.report()
 
     @property
     def dropped(self) -> int:
-        """Packets that matched the filter and are missing: the kernel's queue or the file was full."""
+        """The number of packets that matched the filter but were lost, because the kernel's queue or the file was full."""
         report = self.report
         return report.dropped + report.over_limit
 
     def wait_for(self, condition: Callable[[Packet], object] = bool, timeout: float = 30) -> Packet:
-        """Return the first packet that meets a condition, waiting for it if need be. Raises InstrumentTimeout."""
+        """Return the first packet that meets a condition, and wait for it if necessary.
+
+        Raises:
+            InstrumentTimeout: No such packet came within `timeout` seconds, or before the capture stopped.
+        """
         position = 0
         for _ in Attempts(timeout, POLL_SECONDS):
             frames = self._read()[position:]
@@ -111,7 +128,7 @@ class Capture(Measurement, Sequence["Packet"]):
         raise InstrumentTimeout(f"capture on {self._title}: no packet meets the condition; {self.report}")
 
     def save(self, path: str | Path) -> None:
-        """Stop, and copy the pcapng file to where it outlasts the lab."""
+        """Stop the capture, and copy its pcapng file to a path where it outlasts the lab."""
         self.stop()
         shutil.copyfile(self.path, path)
 

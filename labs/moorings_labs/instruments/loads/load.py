@@ -40,10 +40,14 @@ MAX_OUTAGES = 50
 
 
 class Load(Measurement):
-    """Requests that are sent until `stop`, or the end of a `with` block. Every figure raises InstrumentError if the generator has died."""
+    """A stream of requests that `Cluster.load` has started. It runs until `stop`, or the end of a `with` block.
+
+    Reading any figure raises `InstrumentError` if the process that generates the requests has died.
+    """
 
     def __init__(self, layout: Layout, title: str, plan: Plan) -> None:
         self.address = plan.target.host
+        """The IP address that the requests go to."""
         self._layout = layout
         self._title = title
         self._is_stopped = False
@@ -52,10 +56,15 @@ class Load(Measurement):
         plan = replace(plan, series_file=SeriesFile.new(layout.run, title))
         self._worker: Worker[Report] = Worker(f"load of {title}", f"{__package__}.generator", plan, longest_wait)
         self.pid = self._worker.pid
+        """The ID of the process that generates the requests."""
         journal.append(layout, "load", f"{title}: started, {sum(each.rate for each in plans):g} requests a second")
 
     def stop(self) -> Report:
-        """Stop sending, and wait until each request is answered or has failed. Warns if the rate was not held."""
+        """Stop sending, wait until each request is answered or has failed, and return the final report.
+
+        Warns:
+            IncompleteMeasurement: The load did not sustain its rate.
+        """
         if self._is_stopped:
             return self.report
         self._is_stopped = True
@@ -76,7 +85,7 @@ class Load(Measurement):
 
     @property
     def report(self) -> Report:
-        """All figures at one moment."""
+        """A snapshot of all figures, taken at one moment."""
         report = self._worker.report()
         if not report.sent:
             raise NothingSent(f"load of {self._title}: no request was sent, so there is no result")
@@ -84,22 +93,22 @@ class Load(Measurement):
 
     @property
     def sent(self) -> int:
-        """Requests that were started."""
+        """The number of requests that were started."""
         return self.report.sent
 
     @property
     def answered(self) -> int:
-        """Requests with a good answer."""
+        """The number of requests with a good answer."""
         return self.report.answered
 
     @property
     def failed(self) -> int:
-        """Requests with a bad answer, or none within the timeout."""
+        """The number of requests with a bad answer, or none within the timeout."""
         return self.report.failed
 
     @property
     def failures(self) -> list[Failure]:
-        """The time and cause of each, oldest first."""
+        """The time and cause of each failed request, oldest first."""
         return self.report.failures
 
     @property
@@ -113,12 +122,16 @@ class Load(Measurement):
         return not self.report.skipped
 
     def latency(self, percentile: float) -> float:
-        """Return a percentile of the time to a good answer, in seconds."""
+        """Return a percentile, from 0 to 100, of the time to a good answer, in seconds."""
         require_range("percentile", percentile, 0, 100)
         return self.report.latency(percentile)
 
     def wait_answers(self, count: int = 1, timeout: float = 30) -> None:
-        """Wait for so many more good answers. Raises InstrumentTimeout."""
+        """Wait for `count` more good answers.
+
+        Raises:
+            InstrumentTimeout: They did not arrive within `timeout` seconds, or the load has stopped.
+        """
         goal = self.answered + count
         for _ in Attempts(Deadline(timeout), POLL_SECONDS):
             if (report := self.report).answered >= goal:

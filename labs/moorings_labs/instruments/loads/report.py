@@ -1,4 +1,4 @@
-"""The figures of a load. Pure, and bounded in size however long it runs."""
+"""A report holds the figures of a load. It does no I/O, and its size is bounded however long the load runs."""
 
 from __future__ import annotations
 
@@ -17,7 +17,12 @@ SHORTEST_LATENCY = 1e-6
 
 @dataclass(frozen=True, slots=True, order=True)
 class Failure:
-    """time: when the request was due, in seconds since the epoch."""
+    """A request of a load that failed.
+
+    Attributes:
+        time: When the request was due, in seconds since the epoch.
+        cause: Why it failed.
+    """
 
     time: float
     cause: str
@@ -28,29 +33,36 @@ class Failure:
 
 @dataclass(slots=True)
 class Report:
-    """Durations are in seconds. While the load runs, `sent` includes requests that have neither been answered nor failed."""
+    """The figures of a load at one moment. Durations are in seconds.
+
+    Attributes:
+        started: When the load began, in seconds since the epoch.
+        seconds: How long it has run.
+        sent: The number of requests that were started, including those still in flight.
+        skipped: The number of requests that the generator could not send in time.
+        longest_lag: The furthest that the generator has been behind its schedule.
+        retransmits: The number of TCP retransmissions.
+        causes: The number of failures, by cause.
+        failure_times: The times of failures by cause, as plain numbers so that sending a report does not hold up the generator.
+        parts: The report of each part of a mixed load, in order.
+    """
 
     started: float
-    """seconds since the epoch"""
     seconds: float = 0.0
     sent: int = 0
     skipped: int = 0
-    """requests that the generator could not send in time"""
     longest_lag: float = 0.0
-    """how far the generator has been behind its schedule"""
     retransmits: int = 0
     causes: Counter[str] = field(default_factory=Counter)
     failure_times: dict[str, list[float]] = field(default_factory=dict, repr=False)
-    """by cause; plain numbers, so that sending a report does not hold up the generator"""
     _latencies: Counter[int] = field(default_factory=Counter, repr=False)
     _last_answer: float = 0.0
     _longest_closed_gap: float = 0.0
     parts: list[Report] = field(default_factory=list, repr=False)
-    """of a mixed load: the figures of each part, in their order"""
 
     @classmethod
     def of_parts(cls, parts: Sequence[tuple[str, Report]]) -> Report:
-        """Return the sum of reports. Each cause begins with the title of its part, and the longest gap is that of any one part."""
+        """Add up reports, each given with a title that prefixes its causes. The longest gap is the longest of any one part."""
         total = cls(parts[0][1].started, parts[0][1].seconds, parts=[part for _, part in parts])
         total._last_answer = total.seconds
         for title, part in parts:
@@ -66,39 +78,39 @@ class Report:
         return total
 
     def add_answer(self, due: float, now: float) -> None:
-        """Count an answer; times are from the start. Latency counts from when the request was due, so a late start does not hide."""
+        """Count a good answer, with times in seconds since the start. Latency counts from `due`, so it includes any delay in sending."""
         self._latencies[round(math.log(max(now - due, SHORTEST_LATENCY), BUCKET_RATIO))] += 1
         self._longest_closed_gap = max(self._longest_closed_gap, now - self._last_answer)
         self._last_answer = now
 
     def add_failure(self, due: float, cause: str) -> None:
-        """Count a failure."""
+        """Count a failed request that was due `due` seconds after the start."""
         if self.failed < MAX_FAILURES:
             self.failure_times.setdefault(cause, []).append(self.started + due)
         self.causes[cause] += 1
 
     @property
     def answered(self) -> int:
-        """Requests with a good answer."""
+        """The number of requests with a good answer."""
         return self._latencies.total()
 
     @property
     def failed(self) -> int:
-        """Requests with a bad answer, or none in time."""
+        """The number of requests with a bad answer, or none in time."""
         return self.causes.total()
 
     @property
     def failures(self) -> list[Failure]:
-        """The first MAX_FAILURES of each part, oldest first."""
+        """The first 10,000 failures (`MAX_FAILURES`) of each part, oldest first."""
         return sorted(Failure(time, cause) for cause, times in self.failure_times.items() for time in times)
 
     @property
     def longest_gap(self) -> float:
-        """The longest time without a good answer; that before the first and after the last counts."""
+        """The longest time without a good answer, including the time before the first and after the last."""
         return max(self._longest_closed_gap, self.seconds - self._last_answer)
 
     def latency(self, percentile: float) -> float:
-        """Return a percentile of the good answers, within 1 %; NaN without any, with which every bound fails."""
+        """Return a percentile of the good answers' latency, within 1 %. Without any it is NaN, which fails every bound."""
         buckets = sorted(self._latencies)
         totals = accumulate(self._latencies[bucket] for bucket in buckets)
         rank = self.answered * percentile / 100

@@ -6,7 +6,17 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Traffic:
-    """A part of `Cluster.mixed_load`. The fields are the arguments of `Cluster.load`."""
+    """One kind of request for `Cluster.mixed_load`. Its fields mean the same as the arguments of `Cluster.load`.
+
+    Attributes:
+        url: The target.
+        rate: The requests per second.
+        timeout: The time limit of each request, in seconds.
+        keep_alive: Whether to reuse HTTP connections and UDP sockets.
+        headers: Additional HTTP headers.
+        payload: The data to send.
+        expect: The data that every answer must contain.
+    """
 
     url: str
     rate: float = 100

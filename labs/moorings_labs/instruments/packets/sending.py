@@ -23,13 +23,14 @@ MAX_SECONDS = 60
 
 
 class Answers(list[Packet]):
-    """The first answer to each packet that got one, in the order of the packets."""
+    """The result of `Cluster.send`, which lists the first answer to each packet that got one, in the order of the packets."""
 
     def __init__(self, probes: Sequence[Probe]) -> None:
         super().__init__(probe.answer for probe in probes if probe.answer is not None)
         self.pairs = [(probe.packet, probe.answer) for probe in probes]
-        """each packet as it was sent, with its answer or None"""
+        """Each packet as it was sent, with its answer or None."""
         self.unanswered = [probe.packet for probe in probes if probe.answer is None]
+        """The packets that got no answer."""
 
 
 def send(
