@@ -44,7 +44,7 @@ plugins:
           paths: [core, labs, testing]
           options:
             allow_inspection: false
-            docstring_style: null
+            docstring_style: google
             filters: ["!^_"]
             heading_level: 3
             members_order: source
