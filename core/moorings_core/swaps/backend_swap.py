@@ -1,4 +1,4 @@
-"""The BackendSwap object, typed. Its schema is in api/apiextensions/backend_swap_crd.py. Pure."""
+"""The BackendSwap object, typed. Its schema is in swaps/api/backend_swap_crd.py. Pure."""
 
 from collections.abc import Collection, Iterable, Mapping
 from enum import StrEnum

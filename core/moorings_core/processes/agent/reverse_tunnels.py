@@ -1,4 +1,4 @@
-"""The agent's end of reverse tunnels: it keeps a few idle ones open, and replaces each that a server takes. See `api.reverse_tunnels`."""
+"""The agent's end of reverse tunnels: it keeps a few idle ones open, and replaces each that a server takes. See `api.tunnels`."""
 
 import asyncio
 import os

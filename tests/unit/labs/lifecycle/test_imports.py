@@ -5,7 +5,7 @@ import sys
 
 IMPORTS = """
 import sys
-from moorings_core import entry_points
+from moorings_core.base import entry_points
 entry_points.EntryPoint.load = lambda entry: sys.exit(f"an import loads {entry}")
 import moorings_labs.host.doctor, moorings_labs.lifecycle.lab_lifecycle
 print(*sys.modules)
