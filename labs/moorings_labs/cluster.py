@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import inspect
 import json
+import math
 import os
 import subprocess
 import sys
@@ -44,6 +45,7 @@ if TYPE_CHECKING:
 POLL_SECONDS = 0.1
 COMMAND_SECONDS = 90
 MAX_COMMAND_SECONDS = 86400
+_KUBECTL_START_SECONDS = 1
 _KUBECTL_TIMEOUTS = ("timed out waiting for the condition", "context deadline")
 Done = subprocess.CompletedProcess[str]
 PROGRAM_MEMBERS = ("kubeconfig", "kubectl", "kubectl_command", "moorings")
@@ -63,8 +65,8 @@ class WaitTimeout(MooringsError):
     """A condition did not hold in time. From `Cluster.wait_for`, the message has the last result and the cluster's latest events."""
 
 
-class _KubectlTimeout(CommandFailed, WaitTimeout):
-    """kubectl has given up waiting. Callers catch this as either error."""
+class _DeletionTimeout(CommandFailed, WaitTimeout):
+    """Objects were not gone in time. Released programs catch this as either error, depending on the kind."""
 
 
 def run(command: list[str], *, stdin: str = "", check: bool = True, timeout: float = 60, env: dict[str, str] | None = None) -> Done:
@@ -176,12 +178,24 @@ class Cluster:
     def delete(self, kind: str, *names: str, namespace: str = "default", wait: bool = True, timeout: float = 90) -> None:
         """Delete objects with `kubectl delete KIND NAMES`, and wait until they are gone unless `wait` is false.
 
+        Args:
+            kind: The kind, as kubectl takes it, such as "pod" or "pvc".
+            *names: The objects' names. A new object with one of these names is not awaited.
+            namespace: Their namespace.
+            wait: Whether to wait until they are gone.
+            timeout: How long to wait.
+
         Raises:
             CommandFailed: The command failed, for example because an object does not exist.
-            WaitTimeout: The objects were not gone in time.
+            WaitTimeout: The objects were not gone in time. This error is also a `CommandFailed`.
         """
-        objects = (kind, *names, "-n", namespace)
-        self._kubectl_wait(("delete", *objects, f"--wait={str(wait).lower()}"), timeout, resume=("wait", "--for=delete", *objects))
+        # One kubectl waits to the end, since only it can tell these objects from successors with the same names.
+        limit = timeout + _KUBECTL_START_SECONDS if wait else COMMAND_SECONDS
+        try:
+            self.kubectl("delete", kind, *names, "-n", namespace, f"--wait={str(wait).lower()}", timeout=limit)
+        except CommandTimeout as late:
+            message = f"{kind} {' '.join(names)} is gone: not after {timeout:g}s\n{self._latest_events()}"
+            raise _DeletionTimeout(Done(late.cmd, 1, "", message)) from None
 
     def create_namespace(self, name: str) -> None:
         """Create a namespace, and wait for its ServiceAccount `default`, which pods need.
@@ -410,8 +424,7 @@ class Cluster:
             except (CommandFailed, CommandTimeout, LookupError, NoSuchEndpoint, NotStarted) as error:
                 seen = error
             time.sleep(polling.next_pause())
-        events = self.kubectl("get", "events", "-A", "--sort-by=.metadata.creationTimestamp", check=False).stdout
-        raise WaitTimeout(f"{what}: not after {timeout:g}s; last: {seen!r}\n" + "\n".join(events.splitlines()[-15:]))
+        raise WaitTimeout(f"{what}: not after {timeout:g}s; last: {seen!r}\n{self._latest_events()}")
 
     def trace(
         self,
@@ -477,15 +490,16 @@ class Cluster:
 
         Args:
             *pods: Names or selections, such as "web", "app=web", "deploy/web" or "svc/web".
+            namespace: Their namespace.
+            timeout: How long to wait.
 
         Raises:
             CommandFailed: The pods were not Ready in time. As with `kubectl wait`, bare names also fail if they don't exist yet.
         """
         if any(map(name_grammar.parse, pods)):
             self._wait_for_selections(pods, namespace, timeout)
-            return
-        words = ("wait", "-n", namespace, "--for=condition=Ready", *(f"pod/{pod}" for pod in pods))
-        self._kubectl_wait(words, timeout, resume=words)
+        else:
+            self._wait_for_pods(pods, namespace, timeout)
 
     def pod_ip(self, pod: str, namespace: str = "default") -> str:
         """Return a pod's address; for a selector, workload or Service, that of its first running pod."""
@@ -496,20 +510,22 @@ class Cluster:
             return pod_selection.pod(find_lab(self.name), pod, namespace).addresses[0]
         return str(self.get("pod", pod, "-n", namespace)["status"]["podIP"])
 
-    def _kubectl_wait(self, words: Sequence[str], timeout: float, *, resume: Sequence[str]) -> None:
-        """Run a kubectl that waits. Its own timeout does not stretch on an overloaded machine, so `resume` waits for the rest."""
+    def _wait_for_pods(self, names: Sequence[str], namespace: str, timeout: float) -> None:
+        """kubectl's own timeout does not stretch on an overloaded machine, so another kubectl then waits for the rest."""
+        words = ("wait", "-n", namespace, "--for=condition=Ready", *(f"pod/{name}" for name in names))
         deadline = patience.Deadline(timeout)
         while True:
+            seconds = max(math.ceil(deadline.remaining), _KUBECTL_START_SECONDS)
             try:
-                self.kubectl(*words, f"--timeout={timeout:g}s", timeout=timeout + 10)
+                self.kubectl(*words, f"--timeout={seconds}s")
                 return
             except CommandFailed as failure:
-                if not any(text in failure.done.stderr for text in _KUBECTL_TIMEOUTS):
+                if deadline.has_passed or not any(text in failure.done.stderr for text in _KUBECTL_TIMEOUTS):
                     raise
-                if deadline.has_passed:
-                    raise _KubectlTimeout(failure.done) from None
-            words = resume
-            timeout = max(deadline.remaining, 1)
+
+    def _latest_events(self) -> str:
+        events = self.kubectl("get", "events", "-A", "--sort-by=.metadata.creationTimestamp", check=False).stdout
+        return "\n".join(events.splitlines()[-15:])
 
     def _wait_for_selections(self, texts: Sequence[str], namespace: str, timeout: float) -> None:
         from moorings_core.base.polling import Attempts

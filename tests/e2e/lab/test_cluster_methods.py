@@ -1,6 +1,7 @@
 """The methods of a lab that apply, read, await and delete objects, and enter nodes."""
 
 import json
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
 import pytest
@@ -55,7 +56,8 @@ def test_a_wait_reports_the_last_error(lab):
 def test_waiting_for_pods_and_for_their_deletion(lab, namespace):
     late = pod("late", schedulingGates=[{"name": "example.org/never"}])
     lab.apply("\n---\n".join(map(json.dumps, [pod("ready"), late])), namespace)
-    lab.wait_ready("ready", namespace=namespace)
+    for timeout in (60, 1e6, 0.01):
+        lab.wait_ready("ready", namespace=namespace, timeout=timeout)
     text = failure_of(lab.wait_ready, "ready", "late", namespace=namespace, timeout=1)
     assert text.endswith("exit code 1\npod/ready condition met\nerror: timed out waiting for the condition on pods/late\n")
     assert 'pods "absent" not found' in failure_of(lab.wait_ready, "absent")
@@ -63,20 +65,35 @@ def test_waiting_for_pods_and_for_their_deletion(lab, namespace):
     assert lab.get("pods", "-n", namespace)["items"] == []
 
 
-def test_a_deletion_times_out_unless_the_machine_was_overloaded(lab, namespace, monkeypatch):
-    class ReleasingLate(Cluster):
-        def kubectl(self, *words, **options):
-            try:
-                return super().kubectl(*words, **options)
-            except CommandFailed:
-                lab.kubectl("patch", "configmap", "held", "-n", namespace, "-p", '{"metadata": {"finalizers": null}}')
-                raise
+HELD = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: held, finalizers: [example.org/hold]}"
 
-    lab.apply("apiVersion: v1\nkind: ConfigMap\nmetadata: {name: held, finalizers: [example.org/hold]}", namespace)
-    with pytest.raises(WaitTimeout, match="held"):
-        lab.delete("configmap", "held", namespace=namespace, timeout=0.5)
+
+@pytest.mark.parametrize("timeout", [0, 0.5])
+def test_a_deletion_times_out(lab, namespace, timeout):
+    lab.apply(HELD, namespace)
+    with pytest.raises(WaitTimeout, match=f"configmap held is gone: not after {timeout}s"):
+        lab.delete("configmap", "held", namespace=namespace, timeout=timeout)
+    release(lab, namespace)
+
+
+def release(lab, namespace):
+    lab.kubectl("patch", "configmap", "held", "-n", namespace, "-p", '{"metadata": {"finalizers": null}}')
+
+
+def test_a_deletion_whose_timeout_has_stretched_does_not_await_a_successor(lab, namespace, monkeypatch):
+    lab.apply(HELD, namespace)
+    lab.apply(json.dumps(config_map("replaced")), namespace)
     monkeypatch.setattr(patience.Deadline, "has_passed", False)
-    ReleasingLate(lab.name).delete("configmap", "held", namespace=namespace, timeout=0.5)
+    with ThreadPoolExecutor() as pool:
+        deletion = pool.submit(lab.delete, "configmap", "replaced", "held", namespace=namespace, timeout=0.1)
+        try:
+            lab.wait_for("the deletion", lambda: lab.get("configmap", "held", "-n", namespace)["metadata"]["deletionTimestamp"])
+            lab.apply(json.dumps(config_map("replaced")), namespace)
+            with pytest.raises(TimeoutError):
+                deletion.result(2)
+        finally:
+            release(lab, namespace)
+        deletion.result()
     assert "not found" in failure_of(lab.get, "configmap", "held", "-n", namespace)
 
 
