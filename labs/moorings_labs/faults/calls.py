@@ -44,6 +44,7 @@ def start(
     The command is left with dry runs, which only print, and with subclasses of `Cluster` that reach their lab through it.
     """
     given = {"owner": os.getpid()} | {name.replace("-", "_"): value for name, value in options.items() if value is not False}
+    given.pop("name", None)  # the flag --name is accepted, but this lab's name overrides it
     words = [target, *(flag(name) if value is True else f"{flag(name)}={value}" for name, value in given.items())]
     if not in_process or run is None or options.get("dry_run"):
         fault_id = moorings("fault", kind, *words).stdout.strip()
@@ -53,8 +54,15 @@ def start(
         if kinds.KINDS[kind].is_network and not request.options.component:
             fault_id = call_in(own(), lambda: injection.inject(find_lab(lab), request).id)
             return Fault(lab, fault_id, partial(_end, lab, fault_id, None, failure))
-    fault_id = run([*WORKER, lab, json.dumps(asdict(request))], timeout=WORKER_SECONDS).stdout.strip()
+    done = run([*WORKER, lab, json.dumps(asdict(request))], check=False, timeout=WORKER_SECONDS)
+    if done.returncode:
+        raise failure(_failed_command(lab, [kind, *words], done.returncode, done.stderr))
+    fault_id = done.stdout.strip()
     return Fault(lab, fault_id, partial(_end, lab, fault_id, moorings, failure))
+
+
+def _failed_command(lab: str, words: Sequence[str], code: int, message: str) -> CompletedProcess[str]:
+    return CompletedProcess(["moorings", "fault", *words, "--name", lab], code, "", message)
 
 
 def _without_lab(lab: str, kind: str, text: str) -> str:
@@ -83,7 +91,7 @@ def _failing_as(failure: Failure, lab: str, words: Sequence[str]) -> Iterator[No
         yield
     except (MooringsError, OSError) as error:
         code = error.exit_code if isinstance(error, MooringsError) else 1
-        raise failure(CompletedProcess(["moorings", "fault", *words, "--name", lab], code, "", f"moorings: {error}\n")) from None
+        raise failure(_failed_command(lab, words, code, f"moorings: {error}\n")) from None
 
 
 __getattr__ = names_moved_to("moorings_labs._released.fault_options")

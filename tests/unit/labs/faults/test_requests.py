@@ -88,13 +88,13 @@ def test_a_target_in_another_lab_is_refused():
 
 
 def test_the_worker_gets_the_request_that_the_test_has_built(injected, monkeypatch):
-    def run_here(words, timeout):
+    def run_here(words, **options):
         monkeypatch.setattr("sys.argv", words[-3:])
         runpy.run_module(words[-3], run_name="__main__")
-        return SimpleNamespace(stdout="")
+        return SimpleNamespace(returncode=0, stdout="")
 
     monkeypatch.setattr("moorings_labs.cluster.run", run_here)
-    Cluster("mine").fault("clock", "mine/one", seconds="-2m", owner=7)
+    Cluster("mine").fault("clock", "mine/one", seconds="-2m", owner=7, name="mine")
     assert injected == [Request("clock", "one", Options(seconds=-120), owner=7)]
 
 
@@ -102,3 +102,10 @@ def test_an_unknown_kind_is_refused_with_the_known_ones():
     with pytest.raises(CommandFailed, match="no fault 'lose': choose from partition") as failure:
         Cluster("mine").fault("lose", "one")
     assert failure.value.done.returncode == 2
+
+
+@pytest.mark.slow
+def test_an_error_of_the_worker_names_the_command(monkeypatch, tmp_path):
+    monkeypatch.setenv(layout.ROOT, str(tmp_path))
+    with pytest.raises(CommandFailed, match=r"^moorings fault kill one --owner=7 --name mine: exit code 4\nmoorings: .*mine"):
+        Cluster("mine").fault("kill", "one", owner=7)
