@@ -61,6 +61,23 @@ def _added() -> dict[str, EntryPoint]:
     return {entry.name: entry for entry in reversed(entry_points(GROUP)) if entry.group == GROUP}
 
 
+class ExampleFormatter(click.HelpFormatter):
+    """Keeps each example on one line, so that it can be pasted. click would break it inside flags and quotes."""
+
+    def write_text(self, text: str) -> None:
+        """Write paragraphs of help."""
+        paragraphs = []
+        for paragraph in text.split("\n\n"):
+            prose, label, example = paragraph.partition("Example: ")
+            paragraphs.append(prose)
+            if example:
+                paragraphs.append(f"\b\n{label}{' '.join(example.split())}")  # click does not wrap what follows a backspace
+        super().write_text("\n\n".join(paragraphs))
+
+
+click.Context.formatter_class = ExampleFormatter  # the commands of all packages use click's own context
+
+
 class LazyGroup(click.Group):
     """Verbs are looked up by name; `--help` imports no more than their definitions."""
 

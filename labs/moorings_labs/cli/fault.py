@@ -188,7 +188,9 @@ def list_(name: str | None, with_ended: bool, output: str) -> None:
 @fault.command()
 @click.argument("node_name", metavar="[[LAB/]ID|TARGET]", default="")
 @with_lab_options
-@click.option("--kind", "kinds", type=click.Choice(KINDS), multiple=True, help="heal only faults of this kind; may be repeated")
+@click.option(
+    "--kind", "kinds", type=click.Choice(KINDS), multiple=True, metavar="KIND", help="heal only faults of this kind; may be repeated"
+)
 @WAIT
 @click.option("--id", "fault_id", help="heal the fault with this ID, even if a node has the same name")
 def heal(node_name: str, name: str | None, kinds: tuple[str, ...], wait: float, fault_id: str | None = None) -> None:

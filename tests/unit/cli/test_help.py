@@ -78,7 +78,7 @@ def test_every_command_has_an_example_that_it_accepts(path):
     examples = re.findall(r"Example: (.+)", command.help)
     assert examples
     for example in examples:
-        assert unwrapped(example) in unwrapped(help_of(path))
+        assert example in help_of(path)
         assert command in parse(cli.group, arguments_of(example))
 
 

@@ -8,6 +8,7 @@ from contextlib import redirect_stdout
 import pytest
 
 from moorings_core import cli
+from moorings_core.base.terminal import output
 from moorings_core.base.terminal.output import aligned, folded, table
 from moorings_core.base.terminal.plan_review import Review
 from moorings_core.base.terminal.plans import Method, Plan, PlanStep
@@ -89,3 +90,10 @@ def test_a_folded_line_continues_with_an_indent():
 def test_each_part_of_a_wide_matrix_names_the_sources():
     rows = [["80", "a", "b", "c"], ["web", "reached", "dropped", "refused"]]
     assert _split_table(rows, 25) == "80   a        b\nweb  reached  dropped\n\n80   c\nweb  refused"
+
+
+def test_rows_become_lists_of_fields_if_names_would_be_split(monkeypatch, capsys):
+    monkeypatch.setattr(output, "line_width", lambda: 100)
+    claim, old, new = (letter * 40 for letter in "abc")
+    output.table([["CLAIM", "FROM", "TO"], [claim, old, new], ["d", "e", "f"]])
+    assert capsys.readouterr().out == f"CLAIM  {claim}\nFROM   {old}\nTO     {new}\n\nCLAIM  d\nFROM   e\nTO     f\n"

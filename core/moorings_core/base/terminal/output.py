@@ -34,8 +34,13 @@ def show(output: str, document: dict[str, object], rows: Sequence[Row], columns:
 
 
 def table(rows: Sequence[Sequence[str]]) -> None:
-    """Print aligned columns; the first row is the heading."""
-    print("\n".join(aligned(rows, line_width())), flush=True)
+    """Print aligned columns; the first row is the heading. If names would have to be split, print each row as a list of its fields."""
+    text = "\n".join(aligned(rows, line_width()))
+    word_count = sum(len(cell.split()) for row in rows for cell in row)
+    if len(text.split()) > word_count:
+        records = (aligned(list(zip(rows[0], row, strict=True)), line_width()) for row in rows[1:])
+        text = "\n\n".join(map("\n".join, records))
+    print(text, flush=True)
 
 
 def line_width() -> int:
