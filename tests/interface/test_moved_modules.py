@@ -4,6 +4,7 @@ import pkgutil
 import subprocess
 import sys
 from importlib import import_module
+from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
@@ -42,6 +43,7 @@ def test_the_modules_of_a_moved_package_are_loaded_once():
     assert import_module("moorings_core.cli.cis_checks.check") is import_module("moorings_core.health.cis.check")
     with pytest.raises(ModuleNotFoundError):
         import_module("moorings_core.cli.cis_checks.absent")
+    assert find_spec("moorings_core.kubelet.absent") is None
 
 
 def test_names_that_left_a_module_still_import():

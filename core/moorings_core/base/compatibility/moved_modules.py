@@ -1,7 +1,7 @@
 """Keeps released import paths working: the old name of a moved module imports the new one.
 
 Both names are one module object, so classes are identical and setting a constant has an effect. Nothing in moorings uses an old name.
-Every process imports this file, so it avoids importlib.abc and importlib.util. Source: the Python reference, "The import system"; runpy.
+Every process imports this file, so it loads importlib.util only on use. Source: the Python reference, "The import system"; runpy.
 """
 
 from __future__ import annotations
@@ -486,4 +486,8 @@ class Finder:
     def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
         """Return the spec of an old name."""
         successor = FROM_IMPORTS.get(name) or new_name(name)
-        return ModuleSpec(name, _Loader(successor)) if successor else None  # type: ignore[arg-type]
+        if successor is None:
+            return None
+        from importlib.util import find_spec
+
+        return ModuleSpec(name, _Loader(successor)) if find_spec(successor) else None  # type: ignore[arg-type]
