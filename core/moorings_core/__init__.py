@@ -3,10 +3,10 @@
     cli          the `moorings` command: its arguments and its output
     processes    the server, the agent and the standalone processes, which put the other parts together
 
-    swaps        replaces a backend while the cluster runs
-    volumes      moves and backs up the data of volumes
     clusters     installs, changes, upgrades and recovers clusters
     health       reports what needs attention in a cluster, and tests it
+    swaps        replaces a backend while the cluster runs
+    volumes      moves and backs up the data of volumes
     capacity     predicts where pods would run
 
     kubernetes   the API server, the stores, the controllers, the scheduler and the kubelet
@@ -17,8 +17,8 @@
     base         what all parts share, such as logs, schemas, HTTP and certificates
     ports        the interfaces that backends implement
 
-The five features may import each other. Otherwise, a package imports only packages that are further down this list. Core imports no
-backend: it finds them by entry point. To write a backend, start at `ports`.
+A package imports only packages that are further down this list. Core imports no backend: it finds them by entry point.
+To write a backend, start at `ports`.
 """
 
 from .base import compatibility
