@@ -111,6 +111,11 @@ class Cluster:
     def moorings(self, *words: str, check: bool = True, timeout: float = 120) -> Done:
         """Run `moorings WORDS --name NAME` on this lab, and return its `Outcome`. Words after "--" stay last.
 
+        Args:
+            *words: The subcommand and its arguments.
+            check: Whether to raise an error if the command fails.
+            timeout: The time limit, in seconds.
+
         Raises:
             CommandFailed: The command failed, and `check` is true.
             CommandTimeout: The command did not finish in time.
@@ -137,6 +142,12 @@ class Cluster:
     def kubectl(self, *words: str, stdin: str = "", check: bool = True, timeout: float = 90) -> Done:
         """Run the unmodified kubectl on this lab, and return its `Outcome`.
 
+        Args:
+            *words: The subcommand and its arguments.
+            stdin: The text for the command's standard input.
+            check: Whether to raise an error if the command fails.
+            timeout: The time limit, in seconds.
+
         Raises:
             CommandFailed: The command failed, and `check` is true.
             CommandTimeout: The command outlasted `timeout`, or its own `--timeout` if that is longer.
@@ -157,6 +168,8 @@ class Cluster:
 
         Args:
             text: The manifests as a string, or the `Path` of a file or directory.
+            namespace: The namespace for objects that name none. Objects that name another one are refused, with one exception:
+                for a `Path`, "default" lets each object keep its own namespace. For a string, it does not.
 
         Raises:
             CommandFailed: The manifests could not be applied.
@@ -223,7 +236,11 @@ class Cluster:
 
         Args:
             pod: A pod's name, or a selection such as "app=db", "sts/db" or "svc/db", whose first pod is used.
+            *command: The program and its arguments.
+            namespace: The pod's namespace.
             container: The container's name, or "" for the pod's default.
+            check: Whether to raise an error if the command fails.
+            stdin: The text for the command's standard input.
             timeout: The time limit, 90 seconds by default.
 
         Raises:
@@ -261,6 +278,10 @@ class Cluster:
 
         This applies to any library, and to the threads and subprocesses that the block starts.
 
+        Args:
+            source: The device or pod to enter.
+            namespace: The namespace in which to look up pods and Services.
+
         Raises:
             LabError: The source can't be found or entered, the event loop is not asyncio's own, or another of its tasks is in such a block.
         """
@@ -290,6 +311,12 @@ class Cluster:
     def node(self, node: str, *command: str, check: bool = True, timeout: float = 60) -> str:
         """Run a command inside a node, and return its standard output.
 
+        Args:
+            node: The node's name.
+            *command: The program and its arguments.
+            check: Whether to raise an error if the command fails.
+            timeout: The time limit, in seconds.
+
         Raises:
             CommandFailed: The command failed, and `check` is true.
             CommandTimeout: The command did not finish in time.
@@ -315,6 +342,7 @@ class Cluster:
             filter: A filter expression, as for tcpdump.
             interface: One interface to listen on. The default is all of a device's links, or all of a pod's interfaces except lo.
             count: Keep only this many packets from the start, or all for 0.
+            namespace: The namespace in which to look up pods and Services.
 
         Raises:
             InstrumentError: An argument is wrong, or the capture can't start.
@@ -338,9 +366,11 @@ class Cluster:
         """Send crafted packets once from a device or pod, and return the answers.
 
         Args:
+            source: The device or pod that sends.
             packets: Up to 4,096 scapy packets, or strings in scapy's notation. Source addresses that they omit are filled in.
             timeout: How long to wait for answers.
             interface: The interface to send from. By default, the source's routes decide.
+            namespace: The namespace in which to look up pods and Services.
 
         Raises:
             InstrumentError: An argument is wrong, or a name can't be resolved.
@@ -377,6 +407,7 @@ class Cluster:
             headers: Additional HTTP headers.
             payload: The data to send. It makes an HTTP request a POST.
             expect: The data that every answer must contain.
+            namespace: The namespace in which to look up pods and Services.
 
         Raises:
             InstrumentError: An argument is wrong, the host can't be resolved, or no good answer came within `wait`.
@@ -389,10 +420,13 @@ class Cluster:
         return load.start(find_lab(self.name), url, target, source, rate=rate, timeout=timeout, wait=wait, namespace=namespace)
 
     def mixed_load(self, parts: Sequence[Traffic], source: str | Endpoint, *, wait: float = 30, namespace: str = "default") -> Load:
-        """Start to send several kinds of request from one process. The other arguments and the errors are as for `load`.
+        """Start to send several kinds of request from one process. The errors are as for `load`.
 
         Args:
             parts: From 1 to 100 kinds of request. The load's figures are their sums, and `report.parts` has those of each.
+            source: The device or pod that sends.
+            wait: How long to wait for first good answers before counting begins, or 0 to begin at once.
+            namespace: The namespace in which to look up pods and Services.
         """
         from .instruments.loads import load
         from .lab import find_lab
@@ -405,6 +439,7 @@ class Cluster:
         Args:
             what: A description of the condition, for the error message.
             look: The function. A command that fails or times out, a `LookupError`, and a pod that is not running all mean "not yet".
+            timeout: The time limit, in seconds.
 
         Raises:
             WaitTimeout: The condition did not hold in time.
@@ -446,6 +481,7 @@ class Cluster:
             size: The size of the IP packet, from 80 to 65,000 bytes, or 0 for the default.
             family: The IP version, 4 or 6. By default, one that both ends have is preferred.
             timeout: How long to wait for the reply.
+            namespace: The namespace in which to look up pods and Services.
 
         Raises:
             LabError: An end can't be found, or no such packet can be sent.
@@ -468,7 +504,7 @@ class Cluster:
         timeout: float = 2,
         namespace: str = "default",
     ) -> Matrix:
-        """Probe every combination of source, destination and port. The other arguments are as for `trace`.
+        """Probe every combination of source, destination and port.
 
         For example, `lab.reachability("app=web", "db", [5432, "icmp"]).assert_all("reached")`.
 
@@ -476,6 +512,10 @@ class Cluster:
             sources: Names or selectors, or None for all nodes, all hosts and the namespace's pods.
             destinations: The same as for `sources`, or Services or addresses. Each may have its own ":PORT".
             ports: Ports such as 80, "udp/53" or "icmp". The default is a Service's own ports, and otherwise ICMP.
+            size: The size of each IP packet, from 80 to 65,000 bytes, or 0 for the default.
+            family: The IP version, 4 or 6. By default, one that both ends have is preferred.
+            timeout: How long to wait for replies, in seconds.
+            namespace: The namespace in which to look up pods and Services.
 
         Raises:
             LabError: An end can't be found, an argument is wrong, or there are too many combinations.
@@ -502,7 +542,12 @@ class Cluster:
             self._wait_for_pods(pods, namespace, timeout)
 
     def pod_ip(self, pod: str, namespace: str = "default") -> str:
-        """Return a pod's address; for a selector, workload or Service, that of its first running pod."""
+        """Return a pod's address; for a selector, workload or Service, that of its first running pod.
+
+        Args:
+            pod: A pod's name, or a selection such as "app=db", "sts/db" or "svc/db".
+            namespace: The pod's namespace.
+        """
         if name_grammar.parse(pod):
             from . import pod_selection
             from .lab import find_lab

@@ -202,7 +202,12 @@ def _configured_file(config: pytest.Config) -> str:
 
 @pytest.fixture(scope="session")
 def lab(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    """Provide one lab for the whole session. With pytest-xdist, each worker creates its own, unless `--lab-reuse` names one."""
+    """Provide one lab for the whole session. With pytest-xdist, each worker creates its own, unless `--lab-reuse` names one.
+
+    Args:
+        request: The fixture request, which pytest supplies.
+        tmp_path_factory: The pytest fixture that provides a directory for the default cluster file.
+    """
     from . import layout
 
     rights.require()
@@ -258,6 +263,10 @@ def make_lab(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Callabl
     """Provide a function that creates labs, which are removed after the test.
 
     The function takes `source`, `like` and `empty` as `temporary_lab` does, and returns a `Cluster`, or with `like` a `PlatformLab`.
+
+    Args:
+        tmp_path: The pytest fixture whose directory holds the labs' cluster files.
+        request: The fixture request, which pytest supplies.
     """
 
     def build(source: Source = "", *, text: str = "", like: str = "", empty: bool = False) -> Cluster:

@@ -48,6 +48,7 @@ class InMemoryApi:
 
         Args:
             user: A user's name, or "system:serviceaccount:NAMESPACE:NAME" for a service account.
+            *groups: The user's groups. "system:authenticated" is added, and so are a service account's own groups.
         """
         if user.startswith(SERVICE_ACCOUNT):
             groups = (*groups, "system:serviceaccounts", f"system:serviceaccounts:{user.removeprefix(SERVICE_ACCOUNT).partition(':')[0]}")

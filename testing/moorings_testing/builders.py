@@ -34,13 +34,19 @@ def pod(
     """Return a Pod with one container named "main", unless the spec's `containers` are given.
 
     Args:
+        name: Its name.
+        namespace: Its namespace.
+        labels: Its labels.
         node: The node that it is bound to.
+        image: The image of the container "main".
         requests: The container's resource requests, such as `{"cpu": "100m"}`.
         container: Additional fields of the container.
         phase: The phase in its status. The default is "Running" if `ready` is given.
         ready: The status of the conditions Ready and ContainersReady, or None to omit them.
         ip: The address in its status.
         owner: Its controller, as the API has returned it.
+        metadata: Additional fields of its metadata.
+        **spec: Fields of its spec, which replace those that the function sets.
     """
     main: Object = {"name": "main", "image": image} | ({"resources": {"requests": dict(requests)}} if requests else {})
     main |= container or {}
@@ -69,7 +75,19 @@ def node(
     metadata: Object | None = None,
     **spec: Any,
 ) -> Object:
-    """Return a Node with its status. `cpu`, `memory` and `pods` are its capacity, all of it allocatable, and `ip` is its InternalIP."""
+    """Return a Node with its status. All of its capacity is allocatable.
+
+    Args:
+        name: Its name.
+        labels: Labels in addition to `kubernetes.io/hostname` and `kubernetes.io/os`.
+        cpu: Its CPU capacity, as a quantity.
+        memory: Its memory capacity, as a quantity.
+        pods: The number of pods that it can hold.
+        ready: The status of its condition Ready.
+        ip: Its InternalIP.
+        metadata: Additional fields of its metadata.
+        **spec: The fields of its spec.
+    """
     resources = {"cpu": cpu, "memory": memory, "pods": pods}
     addresses = [{"type": "InternalIP", "address": ip}, {"type": "Hostname", "address": name}]
     condition = {"type": "Ready", "status": str(ready), "reason": "KubeletReady" if ready else "KubeletNotReady"}
@@ -91,8 +109,13 @@ def service(
     """Return a Service.
 
     Args:
+        name: Its name.
+        namespace: Its namespace.
+        labels: Its labels.
         selector: The labels of its pods, `{"app": name}` by default.
         ports: TCP port numbers, or complete entries of `spec.ports`.
+        metadata: Additional fields of its metadata.
+        **spec: Fields of its spec, which replace those that the function sets.
     """
     chosen = {"selector": {"app": name} if selector is None else dict(selector), "ports": _ports(ports)}
     return _object("v1", "Service", name, namespace, labels, metadata) | {"spec": chosen | spec}
@@ -113,10 +136,15 @@ def endpoint_slice(
     """Return an EndpointSlice for the named Service.
 
     Args:
+        service: The Service's name.
         addresses: The address of each endpoint, all in one IP family.
+        namespace: The namespace of the Service and the slice.
         name: The slice's name, "SERVICE-1" by default.
         ports: TCP port numbers, or complete entries.
+        ready: Whether the endpoints are ready and serving.
         node: The node that all endpoints are on.
+        labels: Labels in addition to `kubernetes.io/service-name`.
+        metadata: Additional fields of its metadata.
     """
     placed = {"nodeName": node} if node else {}
     conditions = {"ready": ready, "serving": ready, "terminating": False}
@@ -142,8 +170,14 @@ def claim(
     """Return a PersistentVolumeClaim.
 
     Args:
+        name: Its name.
+        namespace: Its namespace.
+        size: The storage that it requests, as a quantity.
         storage_class: The name of its class, or None for the default class.
         volume: The name of the volume that it is bound to.
+        labels: Its labels.
+        metadata: Additional fields of its metadata.
+        **spec: Fields of its spec, which replace those that the function sets.
     """
     own: Object = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": size}}}
     own |= {} if storage_class is None else {"storageClassName": storage_class}
@@ -165,7 +199,14 @@ def volume(
     """Return a PersistentVolume of a CSI driver, with its name as the volume handle.
 
     Args:
+        name: Its name.
+        size: Its capacity, as a quantity.
+        driver: The CSI driver's name.
+        storage_class: The name of its class, or "" for none.
         claim: The PersistentVolumeClaim that it is reserved for.
+        labels: Its labels.
+        metadata: Additional fields of its metadata.
+        **spec: Fields of its spec, which replace those that the function sets.
     """
     own: Object = {"capacity": {"storage": size}, "accessModes": ["ReadWriteOnce"]} | (
         {"storageClassName": storage_class} if storage_class else {}
@@ -188,7 +229,17 @@ def deployment(
     metadata: Object | None = None,
     **spec: Any,
 ) -> Object:
-    """Return a Deployment; its labels, {"app": name} unless others are given, are also its selector and its pods' labels."""
+    """Return a Deployment whose pods have one container named "main".
+
+    Args:
+        name: Its name.
+        namespace: Its namespace.
+        replicas: The desired number of pods.
+        image: The image of the container "main".
+        labels: Its labels, which are also its selector and its pods' labels. The default is `{"app": name}`.
+        metadata: Additional fields of its metadata.
+        **spec: Fields of its spec, which replace those that the function sets.
+    """
     own = {"app": name} if labels is None else dict(labels)
     template = {"metadata": {"labels": dict(own)}, "spec": {"containers": [{"name": "main", "image": image}]}}
     wanted = {"replicas": replicas, "selector": {"matchLabels": dict(own)}, "template": template}
@@ -203,7 +254,15 @@ def config_map(
     labels: Labels | None = None,
     metadata: Object | None = None,
 ) -> Object:
-    """Return a ConfigMap."""
+    """Return a ConfigMap.
+
+    Args:
+        name: Its name.
+        namespace: Its namespace.
+        data: Its values by key.
+        labels: Its labels.
+        metadata: Additional fields of its metadata.
+    """
     return _object("v1", "ConfigMap", name, namespace, labels, metadata) | {"data": dict(data or {})}
 
 

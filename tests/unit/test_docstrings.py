@@ -45,7 +45,18 @@ def needs_docstring(item):
 
 def arguments_of(item):
     function = item.members.get("__init__") if item.is_class else item
-    return [parameter.name for parameter in getattr(function, "parameters", ())]
+    return [parameter.name for parameter in getattr(function, "parameters", ()) if parameter.name not in ("self", "cls")]
+
+
+def undescribed_arguments_of(item):
+    """A summary can cover a single argument. A class may omit the section, because users construct few of them."""
+    sections = item.docstring.parse("google", warnings=False) if item.docstring else []
+    entries = [entry for section in sections if section.kind is griffe.DocstringSectionKind.parameters for entry in section.value]
+    arguments = arguments_of(item)
+    if len(arguments) < 2 or (item.is_class and not entries):
+        return []
+    described = {entry.name.lstrip("*") for entry in entries if entry.description}
+    return [name for name in arguments if name not in described]
 
 
 def problems_of(item):
@@ -73,4 +84,11 @@ def test_docstrings_have_a_summary_and_then_sections(path):
     assert PUBLISHED, "no page publishes docstrings"
     selection = re.findall(r"\w+", PUBLISHED.get(path, ""))
     problems = [f"{item.path} {problem}" for item in with_members(load(path), selection) for problem in problems_of(item)]
+    assert not problems, "\n".join(problems)
+
+
+@pytest.mark.parametrize("path", sorted(PUBLISHED))
+def test_published_functions_with_several_arguments_describe_them_all(path):
+    items = with_members(load(path), re.findall(r"\w+", PUBLISHED[path]))
+    problems = [f"{item.path} lacks {name} under Args" for item in items for name in undescribed_arguments_of(item)]
     assert not problems, "\n".join(problems)

@@ -15,7 +15,12 @@ class BackupTarget(Protocol):
         """Return the names of all files, also of those that others have put there."""
 
     def put(self, name: str, content: bytes) -> None:
-        """Store a file durably: whole, or not at all."""
+        """Store a file durably: whole, or not at all.
+
+        Args:
+            name: The file's name within the target.
+            content: The file's complete content.
+        """
 
     def get(self, name: str) -> bytes:
         """Return a file's content."""

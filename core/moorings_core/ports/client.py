@@ -143,6 +143,12 @@ class Client(Protocol):
     async def get(self, resource: Resource, name: str, namespace: str = "", *, subresource: str = "") -> Object:
         """Return one object, or one of its subresources, such as "scale".
 
+        Args:
+            resource: The resource that the object belongs to.
+            name: The object's name.
+            namespace: The object's namespace, or "" if it is cluster-scoped.
+            subresource: The subresource's name, or "" for the object itself.
+
         Raises:
             NotFound: The object does not exist.
         """
@@ -160,6 +166,7 @@ class Client(Protocol):
         """Return the current objects of a resource.
 
         Args:
+            resource: The resource to list.
             namespace: The namespace to list, or "" for all.
             labels: A label selector.
             fields: A field selector.
@@ -173,7 +180,11 @@ class Client(Protocol):
         """Yield changes in order until the server closes the stream. Objects are selected as for `list`.
 
         Args:
+            resource: The resource to watch.
+            namespace: The namespace to watch, or "" for all.
             since: The resourceVersion after which to start.
+            labels: A label selector.
+            fields: A field selector.
 
         Raises:
             Expired: The server's history no longer goes back to `since`.
@@ -183,6 +194,8 @@ class Client(Protocol):
         """Create an object, and return it as stored.
 
         Args:
+            resource: The resource that the object belongs to.
+            obj: The new object, whose metadata gives the namespace.
             subresource: A subresource to create instead, such as "binding" or "eviction".
             name: The object that the subresource belongs to.
 
@@ -194,6 +207,11 @@ class Client(Protocol):
 
     async def update(self, resource: Resource, obj: Object, *, subresource: str = "") -> Object:
         """Replace an object, or a subresource such as "status", and return it as stored.
+
+        Args:
+            resource: The resource that the object belongs to.
+            obj: The replacement, whose metadata gives the name and namespace.
+            subresource: The subresource's name, or "" for the object itself.
 
         Raises:
             NotFound: The object does not exist.
@@ -214,7 +232,12 @@ class Client(Protocol):
         """Change part of an object or subresource, and return all of it.
 
         Args:
+            resource: The resource that the object belongs to.
+            name: The object's name.
+            namespace: The object's namespace, or "" if it is cluster-scoped.
             patch: A list of operations if `type` is "json", and otherwise a partial object.
+            type: The format of the patch.
+            subresource: The subresource's name, or "" for the object itself.
         """
 
     async def delete(
@@ -231,6 +254,9 @@ class Client(Protocol):
         """Delete an object.
 
         Args:
+            resource: The resource that the object belongs to.
+            name: The object's name.
+            namespace: The object's namespace, or "" if it is cluster-scoped.
             uid: If given, delete the object only if it has this UID.
             grace: The grace period in seconds, or None for the object's own.
             propagation: What happens to the object's dependents.
@@ -250,6 +276,10 @@ class Client(Protocol):
 
     async def document(self, path: str, query: Mapping[str, str]) -> Object:
         """Get a URL path from an aggregated API, such as that for metrics, and return the decoded response.
+
+        Args:
+            path: The URL path, beginning with a slash.
+            query: The URL's query parameters.
 
         Raises:
             NotFound: No server behind the API serves the path.

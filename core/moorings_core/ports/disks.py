@@ -162,7 +162,12 @@ class NodeDisks(Protocol):
     """The optional abilities that the backend supports."""
 
     def device_paths(self, disk_id: str, attached: str) -> Sequence[str]:
-        """Return the paths at which an attached disk may appear, as `Disks.device_paths` does."""
+        """Return the paths at which an attached disk may appear, as `Disks.device_paths` does.
+
+        Args:
+            disk_id: The disk's ID.
+            attached: The result of `Disks.attach`.
+        """
 
 
 class Disks(Protocol):
@@ -214,6 +219,8 @@ class Disks(Protocol):
         """Attach a disk to a machine, and return the text that `device_paths` needs to find it.
 
         Args:
+            disk_id: The disk's ID.
+            machine_id: The cloud's ID of the machine.
             read_only: Whether to attach it read-only. Clouds that can't do so ignore this.
 
         Raises:
@@ -224,13 +231,27 @@ class Disks(Protocol):
         """
 
     def detach(self, disk_id: str, machine_id: str) -> None:
-        """Detach a disk from a machine. This also succeeds if it is not attached, or if the disk or the machine is gone."""
+        """Detach a disk from a machine. This also succeeds if it is not attached, or if the disk or the machine is gone.
+
+        Args:
+            disk_id: The disk's ID.
+            machine_id: The cloud's ID of the machine.
+        """
 
     def resize(self, disk_id: str, size: int) -> int:
-        """Grow a disk to at least `size` bytes, and return its new size."""
+        """Grow a disk to at least `size` bytes, and return its new size.
+
+        Args:
+            disk_id: The disk's ID.
+            size: The minimum size, in bytes.
+        """
 
     def modify(self, disk_id: str, parameters: Mapping[str, str]) -> None:
         """Apply a VolumeAttributesClass's parameters, such as type or throughput, to a disk that may be in use.
+
+        Args:
+            disk_id: The disk's ID.
+            parameters: The VolumeAttributesClass's parameters.
 
         Raises:
             DiskRefused: A parameter is wrong.
@@ -242,6 +263,8 @@ class Disks(Protocol):
         Its content is fixed when the call returns, but it may become ready later.
 
         Args:
+            disk_id: The disk's ID.
+            name: The snapshot's name, by which a repeated call finds it.
             tags: Tags for people who use the cloud's console.
             parameters: The VolumeSnapshotClass's parameters.
 
@@ -260,6 +283,8 @@ class Disks(Protocol):
         """Return one page of this cluster's snapshots, paged as for `list`. An unknown ID gives an empty page.
 
         Args:
+            token: The token from the previous page, or "" for the first page.
+            limit: The maximum number of snapshots, or 0 to let the cloud choose.
             disk: If given, list only the snapshots of the disk with this ID.
             snapshot: If given, list only the snapshot with this ID.
 
@@ -278,6 +303,7 @@ class Disks(Protocol):
         """Return the paths at which an attached disk may appear on its machine, the likeliest first.
 
         Args:
+            disk_id: The disk's ID.
             attached: The result of `attach`.
         """
 
@@ -304,6 +330,7 @@ class RecordsClaims(Protocol):
         """Replace a disk's record of its claim. A disk that is not this cluster's stays unchanged.
 
         Args:
+            disk_id: The disk's ID.
             claim: At most 16 fields, whose names match `[a-z_]{1,24}` and whose values match `[a-z0-9.-]{1,253}`.
 
         Raises:

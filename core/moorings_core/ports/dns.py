@@ -81,7 +81,12 @@ class ReconfigurableDns(Protocol):
     """A DNS component that follows a swap without a restart."""
 
     def configure(self, context: NodeContext, role: EndpointRole, /) -> None:
-        """Use the DNS settings of this context, and publish the role. May be called before `run`."""
+        """Use the DNS settings of this context, and publish the role. May be called before `run`.
+
+        Args:
+            context: The node's context, with the new DNS settings.
+            role: The server's role, which determines its endpoint's conditions.
+        """
 
 
 @runtime_checkable
@@ -122,6 +127,8 @@ def endpoint_slice(node: Object, address: str, port: int, role: EndpointRole = E
     Args:
         node: The Node, which owns the slice, so that both are deleted together.
         address: An address of the node, in the IP family of the ClusterIP.
+        port: The port on which the server listens, for both UDP and TCP.
+        role: The server's role, which determines its endpoint's conditions.
     """
     name = name_of(node)
     metadata = {

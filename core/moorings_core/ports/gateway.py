@@ -36,12 +36,22 @@ Parameters = Mapping[str, Any]
 
 
 def selects(parameters: Parameters, labels: Mapping[str, str]) -> bool:
-    """Return whether the parameter `nodeSelector` selects a node with these labels."""
+    """Return whether the parameter `nodeSelector` selects a node with these labels.
+
+    Args:
+        parameters: The gateway backend's parameters. Without a `nodeSelector`, they select every node.
+        labels: The Node's labels.
+    """
     return all(labels.get(name) == value for name, value in (parameters.get("nodeSelector") or {}).items())
 
 
 def moves_listeners(source: Parameters, target: Parameters) -> bool:
-    """Return whether a swap between two sets of parameters may change the nodes or ports that serve."""
+    """Return whether a swap between two sets of parameters may change the nodes or ports that serve.
+
+    Args:
+        source: The parameters before the swap.
+        target: The parameters after the swap.
+    """
     return any(source.get(name) != target.get(name) for name in ("nodeSelector", "nodePorts"))
 
 

@@ -218,7 +218,12 @@ class Network(Protocol):
         """
 
     async def collect(self, network: str, valid: Collection[AttachmentKey]) -> None:
-        """Detach all attachments of the named CNI configuration except those in `valid`. Those of an unknown configuration stay."""
+        """Detach all attachments of the named CNI configuration except those in `valid`. Those of an unknown configuration stay.
+
+        Args:
+            network: The name of the CNI configuration.
+            valid: The attachments that are still in use.
+        """
 
 
 @dataclass(frozen=True, slots=True)
@@ -280,6 +285,10 @@ class Transport(Protocol):
     async def accept(self, own: Peer, peers: Sequence[Peer]) -> None:
         """Deliver to local pods the packets that peers send by this transport, without sending by it.
 
+        Args:
+            own: The local node.
+            peers: All nodes to accept packets from.
+
         Raises:
             NetworkError: The setup failed, for example because no local interface has one of the node's addresses.
             Unreachable: Only some peers could not be set up.
@@ -289,6 +298,10 @@ class Transport(Protocol):
         """Send to the pods of exactly these peers by this transport.
 
         Replace existing routes without a gap, whoever created them, and remove the state of nodes that are no longer peers.
+
+        Args:
+            own: The local node.
+            peers: All nodes to send to.
 
         Raises:
             NetworkError: The setup failed.
@@ -310,6 +323,7 @@ class IncrementalTransport(Transport, Protocol):
         periodically, and after this method raises any other error.
 
         Args:
+            change: The old and new state of the peers that changed.
             carries: Whether the node sends by this transport, so that the work of `carry` is needed too.
 
         Raises:
@@ -352,6 +366,7 @@ class TunnelTransport(Transport, Protocol):
         """Return the node addresses that pods reach through the tunnel. Packets to all others leave with this node's address.
 
         Args:
+            own: The local node.
             peers: All peers, or one side of a `PeerChange`.
         """
 
@@ -377,6 +392,7 @@ class StandbyTransport(Transport, Protocol):
         """Route single addresses as `carry` would, but with `TRIAL_PROTOCOL`. Another instance may have done the `accept`.
 
         Args:
+            own: The local node.
             targets: The addresses to route, each with the peer whose pod range contains it.
 
         Raises:
@@ -394,12 +410,20 @@ class ReconfigurableNetwork(Protocol):
     def check_change(self, source: NetworkConfig, target: NetworkConfig) -> None:
         """Check that the configuration can change from `source` to `target`. This blocks.
 
+        Args:
+            source: The configuration before the change.
+            target: The configuration after the change.
+
         Raises:
             NetworkError: Running pods can't follow the change.
         """
 
     async def configure(self, active: NetworkConfig, standby: Sequence[NetworkConfig]) -> None:
         """Apply a swap's configurations, and wait until pods send packets that fit all of them and receive those of any.
+
+        Args:
+            active: The configuration whose transport the node sends by.
+            standby: The other configurations, whose packets the node also accepts.
 
         Raises:
             NetworkError: The configurations can't be applied.
@@ -463,7 +487,17 @@ class NetworkBackend(Protocol):
     """A network backend that a running cluster can be swapped to and from. A backend without `transport` is a self-contained network."""
 
     def create(self, context: NodeContext, parameters: Mapping[str, Any], /) -> Component:
-        """Return the component that wires pods: the node's CNI server, the same one for all transports of a package."""
+        """Return the component that wires pods: the node's CNI server, the same one for all transports of a package.
+
+        Args:
+            context: The context of the node that the backend runs on.
+            parameters: The backend's parameters from the cluster's configuration.
+        """
 
     def transport(self, context: NodeContext, parameters: Mapping[str, Any], /) -> Transport:
-        """Return the backend's transport, without changing anything on the node."""
+        """Return the backend's transport, without changing anything on the node.
+
+        Args:
+            context: The context of the node that the backend runs on.
+            parameters: The backend's parameters from the cluster's configuration.
+        """

@@ -50,7 +50,13 @@ class Resource:
         return f"{self.group}/{self.version}" if self.group else self.version
 
     def path(self, namespace: str = "", name: str = "", subresource: str = "") -> str:
-        """Return the URL path of the collection, of one object, or of a subresource of it."""
+        """Return the URL path of the collection, of one object, or of a subresource of it.
+
+        Args:
+            namespace: The namespace, or "" for all. A cluster-scoped resource ignores it.
+            name: The object's name, or "" for the collection.
+            subresource: A subresource of the named object, such as "status".
+        """
         root = f"/apis/{self.group}/{self.version}" if self.group else f"/api/{self.version}"
         scope = f"/namespaces/{namespace}" if self.namespaced and namespace else ""
         return "/".join(part for part in (f"{root}{scope}/{self.plural}", name, subresource) if part)
@@ -102,7 +108,12 @@ def is_deleting(obj: Object) -> bool:
 
 
 def annotation_of(obj: Object, key: str) -> str:
-    """Return one annotation, "" if the object lacks it."""
+    """Return one annotation, "" if the object lacks it.
+
+    Args:
+        obj: The object to read.
+        key: The annotation's key, including any prefix.
+    """
     return annotations_of(obj).get(key) or ""
 
 
@@ -127,7 +138,12 @@ def status_of(obj: Object) -> Object:
 
 
 def condition_of(obj: Object, kind: str) -> Object | None:
-    """Return the condition of a type from an object's status, or None."""
+    """Return the condition of a type from an object's status, or None.
+
+    Args:
+        obj: The object to read.
+        kind: The condition's `type`, such as "Ready".
+    """
     condition: Object
     for condition in (obj.get("status") or {}).get("conditions") or ():
         if condition.get("type") == kind:
@@ -136,6 +152,11 @@ def condition_of(obj: Object, kind: str) -> Object | None:
 
 
 def condition_status(obj: Object, kind: str) -> str:
-    """Return the status of the condition of a type: "True", "False", "Unknown", or "" if the object lacks it."""
+    """Return the status of the condition of a type: "True", "False", "Unknown", or "" if the object lacks it.
+
+    Args:
+        obj: The object to read.
+        kind: The condition's `type`, such as "Ready".
+    """
     status: str = (condition_of(obj, kind) or {}).get("status", "")
     return status

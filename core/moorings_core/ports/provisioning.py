@@ -161,6 +161,11 @@ class Provisioner(Protocol):
 
         An existing machine of that name is reused, and started if it is stopped. The name of a deleted machine may be used again.
 
+        Args:
+            name: The machine's name.
+            pool: The configuration of the machine's pool.
+            zone: The zone to create it in.
+
         Raises:
             ZoneExhausted: The zone can't provide the machine now.
         """
@@ -228,10 +233,20 @@ class ResizesMachines(Protocol):
     """A provisioner that can give a machine another type, while it keeps its disks and its internal address."""
 
     def can_resize(self, machine: Machine, pool: PoolConfig) -> bool:
-        """Return whether a machine differs from its pool only in type, and its boot disk suits the new type. Changes nothing."""
+        """Return whether a machine differs from its pool only in type, and its boot disk suits the new type. Changes nothing.
+
+        Args:
+            machine: An existing machine of this cluster.
+            pool: The configuration of the machine's pool.
+        """
 
     def resize_machine(self, machine: Machine, pool: PoolConfig) -> None:
-        """Stop a machine if necessary, and give it the pool's type. `create_machine` starts it again."""
+        """Stop a machine if necessary, and give it the pool's type. `create_machine` starts it again.
+
+        Args:
+            machine: An existing machine of this cluster.
+            pool: The configuration of the machine's pool.
+        """
 
 
 @runtime_checkable
@@ -242,7 +257,12 @@ class AuthorizesKeys(Protocol):
     """Whether keys last. If not, they expire within minutes, so even a dry run may send one."""
 
     def authorize_key(self, machine: Machine, public_key: str) -> None:
-        """Let a key, "TYPE BASE64", log in as the context's user. Other keys stay. It may take some seconds to have effect."""
+        """Let a key, "TYPE BASE64", log in as the context's user. Other keys stay. It may take some seconds to have effect.
+
+        Args:
+            machine: An existing machine of this cluster.
+            public_key: The SSH public key.
+        """
 
 
 @dataclass(frozen=True, slots=True)

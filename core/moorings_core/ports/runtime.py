@@ -514,16 +514,32 @@ class Runtime(Protocol):
         """Return the PID, as the node sees it, of a process in the sandbox's namespaces, or 0 if the runtime does not say."""
 
     async def create_container(self, sandbox: str, spec: ContainerSpec, sandbox_spec: SandboxSpec) -> str:
-        """Make a container and return its id."""
+        """Make a container and return its id.
+
+        Args:
+            sandbox: The sandbox's ID.
+            spec: The container's configuration.
+            sandbox_spec: The configuration that the sandbox was created with.
+        """
 
     async def start_container(self, container: str) -> None:
         """Start a container. After a transient failure before its program has run, the container may be gone."""
 
     async def stop_container(self, container: str, grace: float) -> None:
-        """Send the stop signal and, after `grace` seconds, SIGKILL."""
+        """Send the stop signal and, after `grace` seconds, SIGKILL.
+
+        Args:
+            container: The container's ID.
+            grace: The time that the container gets to exit, in seconds.
+        """
 
     async def update_container(self, container: str, resources: Resources) -> None:
-        """Change a running container's limits. A value of 0 keeps a limit, and a `cpu_quota` of -1 removes the quota."""
+        """Change a running container's limits. A value of 0 keeps a limit, and a `cpu_quota` of -1 removes the quota.
+
+        Args:
+            container: The container's ID.
+            resources: The new limits.
+        """
 
     async def usage(self) -> Sequence[ContainerUsage]:
         """Return the resource usage of all running containers."""
@@ -543,24 +559,56 @@ class Runtime(Protocol):
     async def exec(self, container: str, command: Sequence[str], timeout: float) -> ExecResult:
         """Run a command in a container, and wait for its result.
 
+        Args:
+            container: The container's ID.
+            command: The program and its arguments.
+            timeout: The time limit, in seconds.
+
         Raises:
             TimeoutError: The command has not finished after `timeout` seconds.
         """
 
     async def exec_url(self, container: str, command: Sequence[str], *, stdin: bool, stdout: bool, stderr: bool, tty: bool) -> str:
-        """Return a URL that runs a command in a container, and carries the chosen streams."""
+        """Return a URL that runs a command in a container, and carries the chosen streams.
+
+        Args:
+            container: The container's ID.
+            command: The program and its arguments.
+            stdin: Whether to carry standard input.
+            stdout: Whether to carry standard output.
+            stderr: Whether to carry standard error.
+            tty: Whether the process uses a terminal.
+        """
 
     async def attach_url(self, container: str, *, stdin: bool, stdout: bool, stderr: bool, tty: bool) -> str:
-        """Return a URL that carries the chosen streams of a container's main process."""
+        """Return a URL that carries the chosen streams of a container's main process.
+
+        Args:
+            container: The container's ID.
+            stdin: Whether to carry standard input.
+            stdout: Whether to carry standard output.
+            stderr: Whether to carry standard error.
+            tty: Whether the process uses a terminal.
+        """
 
     async def port_forward_url(self, sandbox: str, ports: Sequence[int]) -> str:
-        """Return a URL that forwards connections to a sandbox's ports."""
+        """Return a URL that forwards connections to a sandbox's ports.
+
+        Args:
+            sandbox: The sandbox's ID.
+            ports: The port numbers inside the sandbox.
+        """
 
     async def image(self, name: str) -> ImageInfo | None:
         """Return a local image, or None."""
 
     async def pull(self, name: str, credentials: Credentials | None = None) -> str:
-        """Pull an image without a deadline, and return its reference. Callers pass `credentials` only if they have some."""
+        """Pull an image without a deadline, and return its reference. Callers pass `credentials` only if they have some.
+
+        Args:
+            name: The image's name, with any tag or digest.
+            credentials: The credentials for the image's registry.
+        """
 
     async def use_mirrors(self, mirrors: Mapping[str, Sequence[str]]) -> None:
         """Replace the mirror URLs that pulls try first, by registry. If mirrors can't be configured, pulls continue without them."""
@@ -578,7 +626,12 @@ class Runtime(Protocol):
         """Return a directory on the file system of the images."""
 
     async def mount_image(self, image: str, target: Path) -> None:
-        """Mount the image with this ID read-only on a directory."""
+        """Mount the image with this ID read-only on a directory.
+
+        Args:
+            image: The ID of an image that the runtime already has.
+            target: The directory to mount it on.
+        """
 
     async def unmount_image(self, target: Path) -> None:
         """Undo `mount_image`."""

@@ -46,7 +46,12 @@ class ControlledFromServer(Protocol):
     """A storage backend with a part in the server."""
 
     def create_controller(self, context: ControllerContext, parameters: Mapping[str, Any], /) -> Component:
-        """Return a component that serves CSI's Identity and Controller services on the socket. It touches nothing before it runs."""
+        """Return a component that serves CSI's Identity and Controller services on the socket. It touches nothing before it runs.
+
+        Args:
+            context: The controller's context, which names the socket.
+            parameters: The backend's parameters from the cluster's configuration.
+        """
 
 
 def is_controlled_by_server(csi_driver: Object) -> bool:

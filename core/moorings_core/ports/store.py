@@ -118,6 +118,7 @@ class PreconditionFailed(StoreError):
 
     Args:
         index: The operation's position in the commit.
+        key: The key that the operation refers to.
         have: The key's current revision, or 0 if it is absent.
     """
 
@@ -191,6 +192,7 @@ class Store(Protocol):
         """Return the records whose keys start with a prefix.
 
         Args:
+            prefix: The text that the keys must start with.
             at: Read the state after the commit that this revision belongs to, or the newest state for 0.
             limit: The maximum number of records, or 0 for no limit.
             after: Return only keys that sort after this one.
@@ -214,6 +216,10 @@ class Store(Protocol):
 
     def watch(self, prefix: str, after: int) -> Batches:
         """Yield, in order and in batches, all changes under a key prefix whose revision is greater than `after`.
+
+        Args:
+            prefix: The text that the keys must start with.
+            after: The last revision that the caller has seen.
 
         Raises:
             Compacted: The history no longer goes back to `after`.

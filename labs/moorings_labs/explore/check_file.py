@@ -88,6 +88,7 @@ def workload(function: Function | None = None, /, *, every: float = 0.2) -> Any:
     The request fails if it raises or returns False. That is a finding if no fault explains it, or if it continues after healing.
 
     Args:
+        function: The decorated function. Without it, the call returns a decorator.
         every: The pause between calls, in seconds.
     """
     return _declare(function, Role.WORKLOAD, every)
@@ -103,6 +104,7 @@ def always(function: Function | None = None, /, *, every: float = 0.5) -> Any:
     An `AssertionError` or False is a finding. Other exceptions mean that it could not check, which is allowed until the lab recovers.
 
     Args:
+        function: The decorated function. Without it, the call returns a decorator.
         every: The pause between calls, in seconds.
     """
     return _declare(function, Role.ALWAYS, every)
@@ -113,7 +115,12 @@ def eventually(function: Function, /) -> Function: ...
 @overload
 def eventually(*, within: float = 10) -> Callable[[Function], Function]: ...
 def eventually(function: Function | None = None, /, *, within: float = 10) -> Any:
-    """Declare a check that passes at most `within` seconds after the lab has healed and recovered. The workloads pause meanwhile."""
+    """Declare a check that passes at most `within` seconds after the lab has healed and recovered. The workloads pause meanwhile.
+
+    Args:
+        function: The decorated function. Without it, the call returns a decorator.
+        within: The time that the check gets to pass, in seconds.
+    """
     return _declare(function, Role.EVENTUALLY, within)
 
 
@@ -127,6 +134,7 @@ def step(function: Function | None = None, /, *, harmless: bool = False) -> Any:
     If the function is a generator, it pauses at its `yield` for a random time, and the code after that heals the step.
 
     Args:
+        function: The decorated function. Without it, the call returns a decorator.
         harmless: Whether requests must keep succeeding despite the step.
     """
     return _declare(function, Role.STEP, 0, is_harmless=harmless)

@@ -43,7 +43,12 @@ class Step:
         self.options = options
 
     def timed(self, at: float, duration: float) -> Step:
-        """Return a copy of the step with another start and duration, in seconds."""
+        """Return a copy of the step with another start and duration, in seconds.
+
+        Args:
+            at: When the copy starts.
+            duration: How long it lasts before it is healed.
+        """
         return Step(self.kind, self.target, at=at, duration=duration, **self.options)
 
     @property

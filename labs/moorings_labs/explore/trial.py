@@ -53,6 +53,7 @@ class Trial:
     Entering it starts the built-in test pods (the canaries) and the workloads, and waits until the lab is healthy.
 
     Args:
+        lab: The lab to play the steps in.
         checks: The path of a check file.
         recovery: The seconds that the lab gets to recover after healing.
         ignore: The built-in judges to turn off: "requests", "policy", "encryption", "volumes", "api", "status", "leaks" or "operations".

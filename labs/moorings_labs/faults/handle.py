@@ -22,6 +22,8 @@ class Fault:
     """A fault that `Cluster.fault` has injected. It heals at the end of a `with` block, and stays readable while the lab exists.
 
     Args:
+        lab: The lab's name.
+        fault_id: The ID under which the lab records the fault, or "" for a dry run.
         end: A function that heals the fault, and returns a warning or "".
     """
 

@@ -21,6 +21,11 @@ class PlatformLab(Cluster):
     def client(self, *command: str, check: bool = True, timeout: float = 600) -> Done:
         """Run a command on the client host outside the cluster, in the current directory, and return its `Outcome`.
 
+        Args:
+            *command: The program and its arguments.
+            check: Whether to raise an error if the command fails.
+            timeout: The time limit, in seconds.
+
         Raises:
             CommandFailed: The command failed, and `check` is true.
             CommandTimeout: The command did not finish in time.
@@ -45,6 +50,13 @@ class PlatformLab(Cluster):
 
     def fetch(self, address: str, path: str = "/", *, port: int = 80, source: str = "", timeout: float = 2) -> str:
         """Send an HTTP GET from the client host, optionally from its address `source`.
+
+        Args:
+            address: The server's address.
+            path: The URL's path, with any query.
+            port: The server's TCP port.
+            source: The client host's address to send from. By default, its routes decide.
+            timeout: The time limit for connecting and for each read, in seconds.
 
         Returns:
             The body for the status 200, a text such as "HTTP 404" for any other, or "" if there is no answer.

@@ -42,6 +42,11 @@ class Matrix:
     def select(self, source: str = "*", destination: str = "*", port: str | int = "*") -> list[Cell]:
         """Return the cells that match a source, destination and port, where "*" matches all.
 
+        Args:
+            source: The name of a source, or a selector that was given to `reachability`.
+            destination: The same for a destination. It may end in ":PORT" if `port` is "*".
+            port: A port such as 80, "udp/53" or "icmp".
+
         Raises:
             KeyError: No cell matches. This keeps a typo from passing a test.
         """
@@ -62,6 +67,7 @@ class Matrix:
         """Assert that all probes have the given outcome.
 
         Args:
+            outcome: "reached", "refused" or "dropped".
             but: The exceptions, keyed by `(source, destination)` or `(source, destination, port)`. Later entries win.
 
         Raises:

@@ -113,6 +113,10 @@ class Capture(Measurement, Sequence["Packet"]):
     def wait_for(self, condition: Callable[[Packet], object] = bool, timeout: float = 30) -> Packet:
         """Return the first packet that meets a condition, and wait for it if necessary.
 
+        Args:
+            condition: A function that takes a scapy packet, and returns a true value if it matches. By default, any packet does.
+            timeout: The time limit, in seconds.
+
         Raises:
             InstrumentTimeout: No such packet came within `timeout` seconds, or before the capture stopped.
         """

@@ -62,6 +62,9 @@ class Load(Measurement):
     def stop(self) -> Report:
         """Stop sending, wait until each request is answered or has failed, and return the final report.
 
+        Raises:
+            NothingSent: The load stopped before it sent a request.
+
         Warns:
             IncompleteMeasurement: The load did not sustain its rate.
         """
@@ -85,7 +88,11 @@ class Load(Measurement):
 
     @property
     def report(self) -> Report:
-        """A snapshot of all figures, taken at one moment."""
+        """A snapshot of all figures, taken at one moment.
+
+        Raises:
+            NothingSent: The load has not sent a request.
+        """
         report = self._worker.report()
         if not report.sent:
             raise NothingSent(f"load of {self._title}: no request was sent, so there is no result")
@@ -128,6 +135,10 @@ class Load(Measurement):
 
     def wait_answers(self, count: int = 1, timeout: float = 30) -> None:
         """Wait for `count` more good answers.
+
+        Args:
+            count: The number of good answers, counted from this call.
+            timeout: The time limit, in seconds.
 
         Raises:
             InstrumentTimeout: They did not arrive within `timeout` seconds, or the load has stopped.

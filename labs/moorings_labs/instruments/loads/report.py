@@ -78,13 +78,23 @@ class Report:
         return total
 
     def add_answer(self, due: float, now: float) -> None:
-        """Count a good answer, with times in seconds since the start. Latency counts from `due`, so it includes any delay in sending."""
+        """Count a good answer, with times in seconds since the start. Latency counts from `due`, so it includes any delay in sending.
+
+        Args:
+            due: When the request should have been sent.
+            now: When the answer arrived.
+        """
         self._latencies[round(math.log(max(now - due, SHORTEST_LATENCY), BUCKET_RATIO))] += 1
         self._longest_closed_gap = max(self._longest_closed_gap, now - self._last_answer)
         self._last_answer = now
 
     def add_failure(self, due: float, cause: str) -> None:
-        """Count a failed request that was due `due` seconds after the start."""
+        """Count a failed request that was due `due` seconds after the start.
+
+        Args:
+            due: When the request should have been sent.
+            cause: The reason for the failure, under which `causes` counts it.
+        """
         if self.failed < MAX_FAILURES:
             self.failure_times.setdefault(cause, []).append(self.started + due)
         self.causes[cause] += 1
