@@ -1,15 +1,15 @@
 """Keeps released import paths working: the old name of a moved module imports the new one.
 
 Both names are one module object, so classes are identical and setting a constant has an effect. Nothing in moorings uses an old name.
-Every process imports this file, so it loads importlib.util only on use. Source: the Python reference, "The import system"; runpy.
+Every process imports this file, so it avoids importlib.abc and importlib.util. Source: the Python reference, "The import system"; runpy.
 """
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from importlib import import_module
-from importlib.machinery import ModuleSpec
+from importlib.machinery import ModuleSpec, PathFinder
 from types import CodeType, ModuleType
 
 MOVED = {
@@ -483,11 +483,11 @@ class _Loader:
 class Finder:
     """Must precede Python's path finder, which would load a moved package's modules a second time under their old names."""
 
-    def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
+    def find_spec(self, name: str, path: Sequence[str] | None = None, target: object = None) -> ModuleSpec | None:
         """Return the spec of an old name."""
         successor = FROM_IMPORTS.get(name) or new_name(name)
         if successor is None:
             return None
-        from importlib.util import find_spec
-
-        return ModuleSpec(name, _Loader(successor)) if find_spec(successor) else None  # type: ignore[arg-type]
+        # Finders run under the global import lock, so importing the successor's package here could deadlock.
+        exists = _in_current_package(name) in FROM_IMPORTS or PathFinder.find_spec(successor, path)
+        return ModuleSpec(name, _Loader(successor)) if exists else None  # type: ignore[arg-type]
