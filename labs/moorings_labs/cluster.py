@@ -207,7 +207,7 @@ class Cluster:
         try:
             self.kubectl("delete", kind, *names, "-n", namespace, f"--wait={str(wait).lower()}", timeout=limit)
         except CommandTimeout as late:
-            message = f"{kind} {' '.join(names)} is gone: not after {timeout:g}s\n{self._latest_events()}"
+            message = f"{kind} {' or '.join(names)} is gone: not after {timeout:g}s\n{self._latest_events()}"
             raise _DeletionTimeout(Done(late.cmd, 1, "", message)) from None
 
     def create_namespace(self, name: str) -> None:

@@ -207,6 +207,9 @@ def lab(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
     Args:
         request: The fixture request, which pytest supplies.
         tmp_path_factory: The pytest fixture that provides a directory for the default cluster file.
+
+    Raises:
+        UsageError: `--lab-reuse` names a lab that does not exist.
     """
     from . import layout
 
