@@ -14,6 +14,7 @@ import pytest
 from moorings_core.client.resources import PODS
 from moorings_core.kubernetes import controllers
 from moorings_core.kubernetes.controllers.framework import Controller, Result, Watch
+from moorings_core.volumes import controllers as volume_controllers
 from tests.bench.growth import controllers as controller_rows
 from tests.bench.growth import table
 from tests.bench.growth.cluster import Size
@@ -96,7 +97,9 @@ def test_a_new_controller_has_a_row_that_shows_a_copy_of_a_collection(monkeypatc
 
 
 def test_every_controller_has_a_row_of_its_own():
-    modules = [importlib.import_module(each.name) for each in pkgutil.walk_packages(controllers.__path__, f"{controllers.__name__}.")]
+    packages = (controllers, volume_controllers)
+    names = [each.name for package in packages for each in pkgutil.walk_packages(package.__path__, f"{package.__name__}.")]
+    modules = map(importlib.import_module, names)
     classes = {each for module in modules for _, each in inspect.getmembers(module, inspect.isclass)}
     written = {each for each in classes if hasattr(each, "watches") and hasattr(each, "reconcile")} - {Controller}
     assert written == {type(each) for each in controller_rows.of_a_server()}
