@@ -9,10 +9,9 @@ import ast
 import re
 import sys
 from collections.abc import Iterator
+from pathlib import Path
 
-from .suite import ROOT
-
-ACCESSOR_MODULE = ROOT / "core/moorings_core/ports/objects.py"
+ACCESSOR_MODULE = Path("core/moorings_core/ports/objects.py")
 HOT_PATH = "# hot path"
 EMPTY = r"(\{\}|\(\)|\[\])"
 OR_EMPTY = rf"(\) or {EMPTY}|, {EMPTY}\))"
@@ -66,9 +65,9 @@ def violations(source: str) -> Iterator[tuple[int, str]]:
 
 
 def main() -> None:
-    """Exit with 1 if a source file breaks a rule."""
-    files = sorted(set(ROOT.glob("*/moorings_*/**/*.py")) - {ACCESSOR_MODULE})
-    messages = [f"{file.relative_to(ROOT)}:{line}: {advice}" for file in files for line, advice in violations(file.read_text())]
+    """Exit with 1 if a source file below the current directory breaks a rule."""
+    files = sorted(set(Path().glob("*/moorings_*/**/*.py")) - {ACCESSOR_MODULE})
+    messages = [f"{file}:{line}: {advice}" for file in files for line, advice in violations(file.read_text())]
     if messages:
         sys.exit("\n".join(messages))
 

@@ -63,6 +63,8 @@ def project(tmp_path_factory):
     (root / "shop").mkdir()
     (root / "shop/__init__.py").touch()
     (root / "shop/high.py").touch()
+    (root / "part").mkdir()
+    (root / "part/moorings_shop").symlink_to(root / "shop")  # where the style rules look
     return root
 
 
@@ -72,13 +74,14 @@ def project(tmp_path_factory):
         pytest.param("x = 1\n", 0, "1 kept", id="clean"),
         pytest.param("import os\n", 2, "F401", id="ruff"),
         pytest.param("x  =  1\n", 2, "reformat", id="format"),
+        pytest.param("A, B = 1, 2\n", 2, "one constant per line", id="style"),
         pytest.param('x: int = ""\n', 2, "[assignment]", id="mypy"),
         pytest.param("from shop import high\n\nx = high\n", 2, "1 broken", id="import-linter"),
     ],
 )
 def test_make_lint(project, source, code, message):
     (project / "shop/low.py").write_text(source)
-    result = run("make", "-f", ROOT / "Makefile", "lint", cwd=project)
+    result = run("make", "-f", ROOT / "Makefile", "lint", cwd=project, PYTHONPATH=str(ROOT))
     assert (result.returncode, message in result.stdout) == (code, True), result.stdout
 
 

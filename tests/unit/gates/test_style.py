@@ -45,6 +45,6 @@ def test_the_program_fails_with_the_place(tmp_path, monkeypatch):
     file = tmp_path / "cni/moorings_cni/new.py"
     file.parent.mkdir(parents=True)
     file.write_text("""print(f"pod {pod['metadata']['name']}")""")
-    monkeypatch.setattr(style, "ROOT", tmp_path)
+    monkeypatch.chdir(tmp_path)
     with pytest.raises(SystemExit, match=r"^cni/moorings_cni/new\.py:1: use name_of"):
         style.main()
