@@ -13,7 +13,7 @@ PARAMETER = "backupBucket"
 
 
 class BucketUnavailable(MooringsError):
-    """The cloud refuses for a permanent reason, such as a missing permission or a name that somebody else has taken."""
+    """The cloud refuses for a permanent reason, such as a missing permission or a name that another account has taken."""
 
 
 class Buckets(Protocol):
