@@ -28,8 +28,12 @@ from . import name_grammar, outcomes
 from .faults.handle import Fault
 from .faults.keywords import FaultOptions
 from .host import kubectl_program
-from .machine_side import MACHINE, is_inside, methods_run_on_machine
-from .outcomes import CommandTimeout, LabWarning, Outcome
+from .machine_side import methods_run_on_machine
+from .outcomes import CommandFailed as CommandFailed
+from .outcomes import CommandTimeout, LabWarning
+from .outcomes import Done as Done
+from .outcomes import Outcome as Outcome
+from .outcomes import run as run
 
 if TYPE_CHECKING:
     from scapy.packet import Packet
@@ -47,18 +51,8 @@ COMMAND_SECONDS = 90
 MAX_COMMAND_SECONDS = 86400
 _KUBECTL_START_SECONDS = 1
 _KUBECTL_TIMEOUTS = ("timed out waiting for the condition", "context deadline")
-Done = subprocess.CompletedProcess[str]
 PROGRAM_MEMBERS = ("kubeconfig", "kubectl", "kubectl_command", "moorings")
 """A subclass that replaces one of these may reach its cluster in another way, so its `exec`, `node` and `fault` start the programs"""
-
-
-class CommandFailed(MooringsError):
-    """A command exited with a code other than 0. The message has the command and its output."""
-
-    def __init__(self, done: Done) -> None:
-        super().__init__(f"{' '.join(map(str, done.args))}: exit code {done.returncode}\n{done.stdout}{done.stderr}")
-        self.done = done
-        """The finished process, with its exit code and output."""
 
 
 class WaitTimeout(MooringsError):
@@ -67,18 +61,6 @@ class WaitTimeout(MooringsError):
 
 class _DeletionTimeout(CommandFailed, WaitTimeout):
     """Objects were not gone in time. Released programs catch this as either error, depending on the kind."""
-
-
-def run(command: list[str], *, stdin: str = "", check: bool = True, timeout: float = 60, env: dict[str, str] | None = None) -> Done:
-    """Run a command and return it with its output; it is true if it succeeded. Raises CommandTimeout, and CommandFailed with check."""
-    hidden = {} if is_inside() else MACHINE.variables
-    try:
-        done = patience.run(command, timeout, stdin, env={**hidden, **os.environ, **(env or {})})
-    except subprocess.TimeoutExpired as error:
-        raise CommandTimeout(command, timeout, error.stdout, error.stderr) from None
-    if check and done.returncode != 0:
-        raise CommandFailed(done)
-    return Outcome(done.args, done.returncode, done.stdout, done.stderr)
 
 
 def _holds(result: object) -> bool:
@@ -137,7 +119,7 @@ class Cluster:
         """
         from .faults import calls
 
-        return calls.start(self.name, kind, node, options, self.moorings, in_process=self._is_local, failure=CommandFailed, run=run)
+        return calls.start(self.name, kind, node, options, self.moorings, in_process=self._is_local, failure=CommandFailed)
 
     def kubectl(self, *words: str, stdin: str = "", check: bool = True, timeout: float = 90) -> Done:
         """Run the unmodified kubectl on this lab, and return its `Outcome`.

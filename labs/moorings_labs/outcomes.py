@@ -1,13 +1,18 @@
-"""These types report the results of a test's commands, so that a failure can't pass for a success."""
+"""This module runs a test's commands and reports their results, so that a failure can't pass for a success."""
 
+import os
 import re
 import subprocess
 import warnings
 from collections.abc import Sequence
 from contextlib import suppress
 
+from moorings_core.base import patience
 from moorings_core.ports.errors import MooringsError
 
+from .machine_side import MACHINE, is_inside
+
+Done = subprocess.CompletedProcess[str]
 SPARE_SECONDS = 10
 NOT_FOUND_CODE = 127
 """Of a shell, `env` or `timeout` that does not find its program. Source: POSIX, Shell Command Language, 2.8.2"""
@@ -36,6 +41,27 @@ class CommandTimeout(subprocess.TimeoutExpired, MooringsError):
         streams = (self.stdout, self.stderr)
         output = "".join(stream.decode(errors="replace") if isinstance(stream, bytes) else stream or "" for stream in streams)
         return f"{' '.join(map(str, self.cmd))}: killed after {self.timeout:g}s; the argument `timeout` sets this limit\n{output}"
+
+
+class CommandFailed(MooringsError):
+    """A command exited with a code other than 0. The message has the command and its output."""
+
+    def __init__(self, done: Done) -> None:
+        super().__init__(f"{' '.join(map(str, done.args))}: exit code {done.returncode}\n{done.stdout}{done.stderr}")
+        self.done = done
+        """The finished process, with its exit code and output."""
+
+
+def run(command: list[str], *, stdin: str = "", check: bool = True, timeout: float = 60, env: dict[str, str] | None = None) -> Done:
+    """Run a command and return it with its output; it is true if it succeeded. Raises CommandTimeout, and CommandFailed with check."""
+    hidden = {} if is_inside() else MACHINE.variables
+    try:
+        done = patience.run(command, timeout, stdin, env={**hidden, **os.environ, **(env or {})})
+    except subprocess.TimeoutExpired as error:
+        raise CommandTimeout(command, timeout, error.stdout, error.stderr) from None
+    if check and done.returncode != 0:
+        raise CommandFailed(done)
+    return Outcome(done.args, done.returncode, done.stdout, done.stderr)
 
 
 def warn_unless_started(method: str, done: subprocess.CompletedProcess[str], refusal: re.Pattern[str] | None) -> None:

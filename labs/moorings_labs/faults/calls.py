@@ -14,6 +14,7 @@ from moorings_core.kernel.namespaces import call_in, own
 from moorings_core.ports.errors import MooringsError
 from moorings_labs import layout
 from moorings_labs.lab import find_lab
+from moorings_labs.outcomes import run
 
 from . import cloud, healing, injection, kinds, listing, records, target_names
 from .handle import Fault
@@ -28,25 +29,17 @@ Program = Callable[..., CompletedProcess[str]]
 
 
 def start(
-    lab: str,
-    kind: str,
-    target: str,
-    options: Mapping[str, object],
-    moorings: Program,
-    *,
-    in_process: bool,
-    failure: Failure,
-    run: Program | None = None,
+    lab: str, kind: str, target: str, options: Mapping[str, object], moorings: Program, *, in_process: bool, failure: Failure
 ) -> Fault:
     """Return a fault that is in effect. Raises `failure`.
 
-    Network faults run in a thread of their own, because the caller's may have a running event loop. `run` starts `worker` for the others.
+    Network faults run in a thread of their own, because the caller's may have a running event loop. `worker` runs the others.
     The command is left with dry runs, which only print, and with subclasses of `Cluster` that reach their lab through it.
     """
     given = {"owner": os.getpid()} | {name.replace("-", "_"): value for name, value in options.items() if value is not False}
     given.pop("name", None)  # the flag --name is accepted, but this lab's name overrides it
     words = [target, *(flag(name) if value is True else f"{flag(name)}={value}" for name, value in given.items())]
-    if not in_process or run is None or options.get("dry_run"):
+    if not in_process or options.get("dry_run"):
         fault_id = moorings("fault", kind, *words).stdout.strip()
         return Fault(lab, "" if options.get("dry_run") else fault_id, partial(_end, lab, fault_id, moorings, failure))
     with _failing_as(failure, lab, [kind, *words]):

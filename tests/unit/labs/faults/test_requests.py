@@ -93,7 +93,7 @@ def test_the_worker_gets_the_request_that_the_test_has_built(injected, monkeypat
         runpy.run_module(words[-3], run_name="__main__")
         return SimpleNamespace(returncode=0, stdout="")
 
-    monkeypatch.setattr("moorings_labs.cluster.run", run_here)
+    monkeypatch.setattr("moorings_labs.faults.calls.run", run_here)
     Cluster("mine").fault("clock", "mine/one", seconds="-2m", owner=7, name="mine")
     assert injected == [Request("clock", "one", Options(seconds=-120), owner=7)]
 
