@@ -200,6 +200,9 @@ MAX_BACKUP_PASSWORD_BYTES = 1024
 MAX_RESTIC_FILE_BYTES = 256 * 1024 * 1024
 """A file of machines.restic, unpacked; a build of restic 0.18 has 30 to 60 MiB"""
 
+MAX_RELAYED_FILE_BYTES = 256 * 1024 * 1024
+"""A file that restic stores through a server; most have 16 MiB"""
+
 MAX_RESTIC_LINE_BYTES = 64 * 1024 * 1024
 """One line of restic's output: the longest is the list of a repository's backups, with about 1 KiB for each"""
 
@@ -241,6 +244,10 @@ MAX_HEALTH_READINGS = 50_000
 """Workloads, Services and claims whose health a BackendSwap stores, in 15 bytes each"""
 MAX_LOSS_OBJECTS = 1000
 """Objects that a BackendSwap names for each loss; it counts the others"""
+MAX_REVOKED_GRANTS = 500
+"""The latest revocations, which nodes keep for a restore"""
+MAX_PROBED_ADDRESSES = 1000
+"""Addresses and routes that a swap verifies from outside"""
 MAX_SWAP_CHOICE_BYTES = 32 * 1024
 """Parameters and settings of a BackendSwap as JSON: two swaps with two choices each have to fit into annotations"""
 MAX_EGRESS_ADDRESSES = 256

@@ -33,6 +33,11 @@ def ingress_of(service: Object) -> list[Object]:
     return list((status_of(service).get("loadBalancer") or {}).get("ingress") or ())
 
 
+def addresses_of(obj: Object) -> list[str]:
+    """Return the addresses or host names in the status of a Service or an Ingress."""
+    return [address for entry in ingress_of(obj) if (address := entry.get("ip") or entry.get("hostname"))]
+
+
 def addresses_by_cloud(service: Object) -> dict[str, list[Object]]:
     """Return the addresses in a Service's status by cloud, as far as its annotation names one."""
     try:

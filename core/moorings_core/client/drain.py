@@ -22,6 +22,7 @@ from .health import HealthCheck, Unhealthy
 from .last_replicas import WAITS, LastReplicas
 from .paging import all_of
 from .resources import NODES, PERSISTENT_VOLUMES, POD_DISRUPTION_BUDGETS, PODS, VOLUME_SNAPSHOT_CONTENTS
+from .workloads import read_workloads
 
 POLL_SECONDS = 0.2
 
@@ -62,15 +63,16 @@ async def drain(
     force: bool,
     report: Callable[[str], None] | None = None,
     waivers: Collection[Waiver] = (),
+    for_good: bool = True,
 ) -> list[str]:
     """Evict a node's pods, and wait until their workloads are healthy elsewhere; return what is lost.
 
-    Raises DrainRefused: then pods may run there again. force: grants all waivers.
+    Raises DrainRefused: then pods may run there again. force: grants all waivers. for_good: the node does not come back.
     running: whether the node has power; pods of one that has not are gone already, and go from the API with their node.
     """
     waivers = frozenset(Waiver) if force else waivers
     placement = await read_placement(client, [node])
-    losses = placement.losses([node])
+    losses = placement.losses([node], for_good=for_good)
     eviction = _Eviction(client, node, losses, waivers, f"{node} was not removed")
     await eviction.accept_losses()
     lines = [f"lost: {loss}" for loss in losses]
@@ -156,9 +158,9 @@ async def read_placement(client: Client, names: Collection[str] = ()) -> Placeme
     budgets: Sequence[Object] = ()
     with suppress(Forbidden):  # they only add a note, and evictions obey them anyway
         budgets = await all_of(client, POD_DISRUPTION_BUDGETS)
-    return Placement(
-        nodes, await all_of(client, PODS), await all_of(client, PERSISTENT_VOLUMES), await all_of(client, VOLUME_SNAPSHOT_CONTENTS), budgets
-    )
+    pods = await all_of(client, PODS)
+    volumes = await all_of(client, PERSISTENT_VOLUMES)
+    return Placement(nodes, pods, volumes, await all_of(client, VOLUME_SNAPSHOT_CONTENTS), budgets, await read_workloads(client))
 
 
 async def _delete(client: Client, pods: Sequence[Object]) -> None:

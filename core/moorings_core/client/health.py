@@ -8,16 +8,17 @@ from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
-from moorings_core.base.component_helpers import workload_health
+from moorings_core.base.component_helpers import container_restarts, workload_health
 from moorings_core.base.component_helpers.conditions import is_ready
+from moorings_core.base.component_helpers.container_restarts import Restart
 from moorings_core.base.component_helpers.workload_health import Baseline, Reading
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Forbidden, MooringsError
 from moorings_core.ports.losses import Waiver, enumeration
-from moorings_core.ports.objects import Key, Object, key_of, name_of
+from moorings_core.ports.objects import Key, Object, key_of, name_of, status_of, uid_of
 
 from . import resources
-from .paging import all_of
+from .paging import all_of, pages_of
 
 CONTROLLERS = (
     resources.DEPLOYMENTS,
@@ -31,7 +32,7 @@ IDLE_FACTOR = 4
 """A pause lasts this many times as long as the survey before it, which limits the load on a large cluster"""
 LEAST_SECONDS = 10.0
 """Even a command with a short timeout has to complete one survey"""
-SETTLE_SECONDS = 10.0
+SETTLE_SECONDS = container_restarts.CRASH_SECONDS
 """How long a restarted container without a readiness probe has to stay up"""
 SKIP_ADVICE = f"{Waiver.SKIP_HEALTH_CHECK.flag} continues without this check"
 
@@ -42,7 +43,7 @@ class Unhealthy(MooringsError):
 
 @dataclass(frozen=True, slots=True)
 class Survey:
-    """The health of a cluster at one moment, and how long its readiness probes need to notice a fault."""
+    """The health of a cluster at one moment, and how long its probes need to notice a fault."""
 
     readings: Sequence[Reading]
     probe_seconds: float
@@ -64,6 +65,8 @@ class ClusterObjects:
     services: Sequence[Object]
     slices: Sequence[Object]
     claims: Sequence[Object]
+    kills: Sequence[Object] = ()
+    """The Events with the reason Killing"""
 
     @classmethod
     async def read(cls, client: Client) -> ClusterObjects:
@@ -76,6 +79,7 @@ class ClusterObjects:
                 services=await all_of(client, resources.SERVICES),
                 slices=await all_of(client, resources.ENDPOINT_SLICES),
                 claims=await all_of(client, resources.PERSISTENT_VOLUME_CLAIMS),
+                kills=await _kills(client),
             )
         except Forbidden as error:
             raise Unhealthy(f"the health of the workloads can't be read: {error}. {SKIP_ADVICE}") from None
@@ -86,13 +90,30 @@ class ClusterObjects:
 
     def _judge(self, without_nodes: Collection[str], without_pods: Collection[Key]) -> Survey:
         nodes = {name_of(node) for node in self.nodes if is_ready(node)} - set(without_nodes)
-        pods = [pod for pod in self.pods if key_of(pod) not in without_pods]
+        dying = container_restarts.being_killed(self.pods, self.kills)
+        present = (pod for pod in self.pods if key_of(pod) not in without_pods)
+        pods = [_as_not_ready(pod) if uid_of(pod) in dying or _is_in_restart_loop(pod) else pod for pod in present]
         readings = [
             *workload_health.of_workloads(self.controllers, pods, nodes, is_draining=bool(without_nodes)),
             *workload_health.of_services(self.services, self.slices),
             *workload_health.of_claims(self.claims),
         ]
         return Survey(readings, workload_health.probe_seconds(pods))
+
+
+async def _kills(client: Client) -> list[Object]:
+    try:
+        return [event async for event in pages_of(client, resources.EVENTS, fields=f"reason={container_restarts.KILLING}")]
+    except Forbidden:  # released commands need no such right, and the restart shows after the grace period
+        return []
+
+
+def _is_in_restart_loop(pod: Object) -> bool:
+    return any(restart.is_repeated and restart.is_on_probation(time.time()) for restart in container_restarts.restarts_of(pod))
+
+
+def _as_not_ready(pod: Object) -> Object:
+    return pod | {"status": status_of(pod) | {"conditions": []}}
 
 
 async def survey(client: Client, *, without_nodes: Collection[str] = ()) -> Survey:
@@ -108,6 +129,9 @@ class _Recovery:
         self._baseline = baseline
         self._settle_seconds = settle_seconds
         self._healthy_since: dict[str, float] = {}
+        self._restarts_seen: dict[tuple[str, Restart], float] = {}
+        self.probation = 0.0
+        """The longest time that a restarted container had to stay up"""
 
     def awaited(self, readings: Sequence[Reading]) -> list[str]:
         problems = {}
@@ -115,10 +139,24 @@ class _Recovery:
             if self._baseline.is_missed_by(reading):
                 self._healthy_since.pop(reading.id, None)
                 problems[reading.id] = str(reading)
-            elif reading.id in self._baseline.levels and self._is_settling(reading):
+            elif reading.id not in self._baseline.levels:
+                continue
+            elif seconds := self._probation_of(reading):
+                self.probation = max(self.probation, seconds)
+                problems[reading.id] = f"{reading.name.kind} {reading.name} has restarted, and has not stayed up for {seconds:g} s"
+            elif self._is_settling(reading):
                 problems[reading.id] = f"{reading.name.kind} {reading.name} has not stayed up for {self._settle_seconds:g} s"
         self._baseline = Baseline({name: self._baseline.levels[name] for name in problems})
         return list(problems.values())
+
+    def _probation_of(self, reading: Reading) -> float:
+        """Return how long its restarted containers have to stay up, or 0 if they have. The observation helps if a node's clock is ahead."""
+        unproven = []
+        for restart in reading.restarts:
+            observed = time.monotonic() - self._restarts_seen.setdefault((reading.id, restart), time.monotonic())
+            if restart.is_on_probation(time.time()) and observed < restart.probation:
+                unproven.append(restart.probation)
+        return max(unproven, default=0.0)
 
     def _is_settling(self, reading: Reading) -> bool:
         """This machine's own observation ends the wait if a node's clock is ahead, or new pods keep coming."""
@@ -143,8 +181,9 @@ async def await_health(
     problem = "the API does not answer"
     settle_seconds = SETTLE_SECONDS if restarts_pods else 0
     recovery = _Recovery(baseline, settle_seconds)
+    deadline = asyncio.get_running_loop().time() + max(seconds, LEAST_SECONDS)
     with suppress(TimeoutError):
-        async with asyncio.timeout(max(seconds, LEAST_SECONDS) + settle_seconds):
+        async with asyncio.timeout_at(deadline + settle_seconds) as limit:
             while baseline.levels:
                 started = time.monotonic()
                 try:
@@ -154,6 +193,7 @@ async def await_health(
                 else:
                     if not (problem := enumeration(recovery.awaited(readings))):
                         break
+                    limit.reschedule(deadline + max(settle_seconds, recovery.probation))
                     await progress(f"the workloads to recover: {problem}")
                 await asyncio.sleep(max(POLL_SECONDS, min(IDLE_FACTOR * (time.monotonic() - started), LEAST_SECONDS)))
             return

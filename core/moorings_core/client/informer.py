@@ -22,7 +22,7 @@ from moorings_core.base.backoff import Backoff
 from moorings_core.base.log import get_logger
 from moorings_core.base.time_slice import TimeSlice
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import ApiError, Expired, Gone, ServiceUnavailable
+from moorings_core.ports.errors import ApiError, Expired, Gone, NotFound, ServiceUnavailable
 from moorings_core.ports.objects import Key, Object, Resource, key_of
 
 Handler = Callable[[Object | None, Object | None], None]
@@ -60,6 +60,7 @@ def notify(handlers: Iterable[Handler], old: Object | None, new: Object | None, 
             log.exception("change handler failed", resource=resource.plural, object=str(key_of(new or old or {"metadata": {}})))
 
 
+UNSERVED_SECONDS = 60.0
 RETRY_FIRST = 0.1
 RETRY_MOST = 5.0
 STEADY_SECONDS = 1.0
@@ -97,14 +98,17 @@ class Informer:
         page: int = 0,
         packed: bool = False,
         probe: bool = False,
+        optional: bool = False,
     ) -> None:
         """page: objects that are listed at once; 0: all. With a transform a page is transformed before the next one comes.
 
         packed: keep objects as bytes, for callers that have many and read few: a small object takes a third of the memory so.
         probe: list one object before a watch resumes, for callers that read `problem`: otherwise that lasts until the next event.
+        optional: a server that does not serve the kind, as an older one may not, has none of it. It is asked again from time to time.
         """
         self.resource = resource
         self._page, self._probe = page, probe
+        self._is_optional = optional
         self._version = ""
         """From where the watch resumes; "": a list has to come first"""
         self._transform = transform or (lambda obj: obj)
@@ -190,6 +194,11 @@ class Informer:
             except (ApiError, OSError, TimeoutError) as error:
                 if not isinstance(error, ServiceUnavailable):
                     self._version = ""
+                if self._is_optional and isinstance(error, NotFound):
+                    self.problem = ""
+                    self._synced.set()
+                    await asyncio.sleep(UNSERVED_SECONDS)
+                    continue
                 if clock() - opened > STEADY_SECONDS:
                     delay = RETRY_FIRST
                 self.problem = str(error) or type(error).__name__

@@ -21,6 +21,9 @@ from moorings_core.kernel.anonymous_files import anonymous_file
 from moorings_core.ports.errors import MooringsError
 
 IN_POD = Path("/var/run/secrets/kubernetes.io/serviceaccount")
+SERVERS_EXTENSION = "moorings.dev/servers"
+"""An extension of a cluster's entry, whose field `urls` lists all servers. kubectl keeps it and ignores it"""
+MAX_SERVERS = 16
 
 
 class KubeconfigError(MooringsError):
@@ -64,6 +67,8 @@ class Credentials:
     server_name: str = ""
     insecure: bool = False
     namespace: str = "default"
+    other_servers: tuple[str, ...] = ()
+    """The URLs of the cluster's other servers, when the kubeconfig was written"""
 
 
 def files_of(path: Path) -> list[Path]:
@@ -108,7 +113,17 @@ def load(path: str | Path, context: str = "") -> Credentials:
         server_name=str(cluster.get("tls-server-name") or ""),
         insecure=bool(cluster.get("insecure-skip-tls-verify")),
         namespace=str(chosen.get("namespace") or "default"),
+        other_servers=_other_servers(cluster),
     )
+
+
+def _other_servers(cluster: dict[str, Any]) -> tuple[str, ...]:
+    extensions = cluster.get("extensions")
+    for entry in extensions if isinstance(extensions, list) else ():
+        match entry:
+            case {"name": name, "extension": {"urls": list(urls)}} if name == SERVERS_EXTENSION:
+                return tuple(url for url in map(str, urls[:MAX_SERVERS]) if url.startswith("https://") and url != cluster["server"])
+    return ()
 
 
 def in_pod(mount: Path = IN_POD) -> Credentials:

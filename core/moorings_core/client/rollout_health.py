@@ -42,14 +42,19 @@ class RolloutHealth(HealthCheck):
 
     async def resume(self) -> None:
         """Take over the baseline of a command that has stopped, if there is one."""
+        self.baseline = await self.stored_baseline() or self.baseline
+
+    async def stored_baseline(self) -> Baseline | None:
+        """Return the baseline of a command that has stopped, unless health is not checked."""
         if self._is_skipped:
-            return
-        with suppress(NotFound, Forbidden):
+            return None
+        try:
             config_map = await self._client.get(CONFIG_MAPS, self._name, NAMESPACE)
-            try:
-                self.baseline = Baseline.from_text(config_map["data"][KEY])
-            except (KeyError, ValueError):
-                raise Unhealthy(f"the ConfigMap {NAMESPACE}/{self._name} is damaged: {SKIP_ADVICE}") from None
+            return Baseline.from_text(config_map["data"][KEY])
+        except (NotFound, Forbidden):
+            return None
+        except (KeyError, ValueError):
+            raise Unhealthy(f"the ConfigMap {NAMESPACE}/{self._name} is damaged: {SKIP_ADVICE}") from None
 
     async def forget(self) -> None:
         """Delete the stored baseline."""

@@ -18,7 +18,7 @@ from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object
 
 from .http import HttpClient
-from .kubeconfig import Credentials
+from .kubeconfig import MAX_SERVERS, Credentials
 from .resources import ENDPOINT_SLICES
 
 log = get_logger(__name__)
@@ -28,7 +28,6 @@ LONGEST_PAUSE = 10.0
 """While no server is ready: each look at the others is a TLS handshake with each"""
 DISCOVERY_SECONDS = 10.0
 """The endpoints are read and not watched: without HTTP/2 a watch is a connection"""
-MAX_SERVERS = 16
 
 
 class ServerFailover:

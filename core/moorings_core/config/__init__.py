@@ -16,6 +16,7 @@ from .backends import UnknownBackend
 from .cluster_file import load_file, load_text, with_backend, with_cloud, with_lab, with_storage, with_store
 from .errors import ConfigError
 from .yaml_documents import read as read_stored
+from .yaml_documents import require_document
 
 __all__ = [
     "ConfigError",
@@ -24,6 +25,8 @@ __all__ = [
     "load_text",
     "read",
     "read_stored",
+    "read_valid",
+    "require_document",
     "with_backend",
     "with_cloud",
     "with_lab",
@@ -40,3 +43,12 @@ def read(path: Path) -> str:
     from .typed_text import as_typed  # here: agents read only stored files
 
     return as_typed(read_stored(path), str(path))
+
+
+def read_valid(path: Path) -> str:
+    """As `read`, with the checks of `validation` that hold on any machine. Raises ConfigError, UnreadableText, OSError."""
+    from .validation import validate
+
+    text = read(path)
+    validate(text, str(path), is_on_server=False)
+    return text

@@ -122,6 +122,26 @@ def _reached(routes: Mapping[str, Sequence[Network]], own: Mapping[str, Sequence
 
 def _pools(config: ClusterConfig, ranges: Sequence[Network]) -> Iterator[Problem]:
     """Yield load balancer pools that overlap the cluster's own ranges."""
+    for path, text in _pool_entries(config):
+        if other := next((found for part in _parts(text) if (found := _overlap(part, ranges))), None):
+            yield Problem(path, f"{text} overlaps {other}, which pods or Services use: give load balancers their own range")
+
+
+def address_pools(config: ClusterConfig) -> list[Network]:
+    """Return the ranges from which the cloud gives load balancers their addresses, if the file lists them."""
+    return [part for _, text in _pool_entries(config) for part in _parts(text)]
+
+
+def announced_ranges(config: ClusterConfig) -> list[Network]:
+    """Return the address pools and the egress addresses that the file lists."""
+    declared = declarations("cloud").get(config.cloud.backend)
+    texts = config.cloud.parameters.get(declared.egress_ranges) if declared else None
+    egress = [part for text in texts for part in _parts(text)] if isinstance(texts, list) else []
+    return [*address_pools(config), *egress]
+
+
+def _pool_entries(config: ClusterConfig) -> Iterator[tuple[str, Any]]:
+    """Yield the path of a pool with each of its ranges."""
     declared = declarations("cloud").get(config.cloud.backend)
     if declared is None or not declared.address_pools:
         return
@@ -129,11 +149,7 @@ def _pools(config: ClusterConfig, ranges: Sequence[Network]) -> Iterator[Problem
     for i, pool in enumerate(pools if isinstance(pools, list) else ()):
         texts = pool.get("addresses") if isinstance(pool, Mapping) else [pool]
         for text in texts if isinstance(texts, list) else ():
-            if other := next((found for part in _parts(text) if (found := _overlap(part, ranges))), None):
-                yield Problem(
-                    f"cloud.parameters.{declared.address_pools}[{i}]",
-                    f"{text} overlaps {other}, which pods or Services use: give load balancers their own range",
-                )
+            yield f"cloud.parameters.{declared.address_pools}[{i}]", text
 
 
 def _parts(text: Any) -> Sequence[Network]:

@@ -37,12 +37,12 @@ from moorings_core.ports.cluster import (
     StoreConfig,
     Timing,
 )
-from moorings_core.ports.feature_gates import FEATURE_GATES
 from moorings_core.ports.simulation import SimulatedGroup
 
 from . import (
     dns_names,
     lab_disk,
+    lab_kubernetes,
     lab_manifests,
     lab_mounts,
     lab_network,
@@ -52,6 +52,7 @@ from . import (
     topology_checks,
 )
 from .backends import UnknownBackend, installed
+from .cluster_backups import cluster_backups
 from .errors import ConfigError
 from .kubelet_section import for_lab, kubelet
 from .machines_section import machines
@@ -175,7 +176,11 @@ def _cluster(cursor: Cursor) -> ClusterConfig:
     if "lab" in fields:
         topology_checks.check(config, fields["lab"])
     _check_names([n.name for n in config.lab.nodes] + [n for each in config.lab.simulated for n in each.names], fields.get("lab"))
-    if len(config.lab.servers) > 1 and config.server.store.backend in ("sqlite", "memory"):
+    if config.server.feature_gates and not config.lab.kubernetes.upstream:
+        lab_kubernetes.OWN_GATES(cursor.at("server.featureGates"))
+    if config.lab.kubernetes.upstream:
+        config = lab_kubernetes.applied(config, cursor)
+    elif len(config.lab.servers) > 1 and config.server.store.backend in ("sqlite", "memory"):
         raise cursor.at("lab.nodes").fail("several servers need a store that they share: set `server: {store: {backend: etcd}}`")
     if "lab" in fields and "podSecurity" not in (fields["server"].fields() if "server" in fields else {}):
         config = replace(config, server=replace(config.server, pod_security=OPEN))
@@ -424,8 +429,9 @@ _SERVER = record(
         "encryption": ("encryption", record(EncryptionConfig, {"resources": ("resources", list_of(text))})),
         "podSecurity": ("pod_security", _POD_SECURITY),
         "backups": ("backups", _BACKUPS),
+        "clusterBackups": ("cluster_backups", cluster_backups),
         "scheduler": ("scheduler", _scheduler),
-        "featureGates": ("feature_gates", record(dict, {gate: (gate, boolean) for gate in FEATURE_GATES})),
+        "featureGates": ("feature_gates", lab_kubernetes.feature_gates),
     },
 )
 _NETWORK = record(
@@ -486,6 +492,7 @@ _LAB = record(
         **lab_topology.FIELDS,
         "images": ("images", lab_manifests.images),
         "manifests": ("manifests", lab_manifests.manifests),
+        "kubernetes": ("kubernetes", lab_kubernetes.kubernetes),
     },
 )
 _ROOT: dict[str, tuple[str, Parser[Any]]] = {

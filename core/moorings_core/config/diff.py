@@ -101,6 +101,8 @@ def _of_field(name: str, value: Any) -> Any:
         return render(Fraction(value), binary=True)
     if name in NAMED:
         return {f"[{each.name}]": {key: part for key, part in _plain(each).items() if key != "name"} for each in value}
+    if name == "mtu":
+        return value or "auto"
     if name == "link":
         return str(value) or None
     if name == "ports":

@@ -18,6 +18,8 @@ from moorings_core.ports.errors import MooringsError
 UNITS = Path("/etc/systemd/system")
 CLUSTER_FILE = Path("/etc/moorings/cluster.yaml")
 SERVER_DATA = Path("/var/lib/moorings/server")
+LAST_KNOWN = "last-known.json"
+"""Below the agent's root"""
 ADMIN_KUBECONFIG = "pki/admin.kubeconfig"
 """Below the server's data directory"""
 

@@ -39,6 +39,9 @@ class Labs(Protocol):
     def kubeconfig(self, lab: str | None) -> Path:
         """Return the administrator's kubeconfig of a lab; None means the default one."""
 
+    def require_command(self, lab: str | None, command: str) -> None:
+        """Raise MooringsError if a command, such as "volume move", needs moorings' core, and the lab runs another."""
+
     def cluster_file(self, lab: str) -> Path:
         """Return the cluster file that a lab was made from."""
 

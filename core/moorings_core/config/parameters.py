@@ -93,6 +93,13 @@ def capabilities(port: str, backend: str, parameters: Mapping[str, Any]) -> froz
     return frozenset(declared.capabilities(parameters))
 
 
+def default_of(port: str, backend: str, name: str) -> str | None:
+    """Return a parameter's default as the backend describes it; None if it has none, or no such parameter."""
+    declared = importable_declaration(port, backend)
+    parameters = declared.parameters if declared else ()
+    return next((parameter.default for parameter in parameters if parameter.name == name and parameter.default), None)
+
+
 def is_routed_outside(network: NetworkConfig) -> bool:
     """Whether a pod network needs the cloud's routes to the nodes' pod ranges. Raises BrokenBackend."""
     declared = declaration("network", network.backend)

@@ -58,6 +58,12 @@ def one_document(text: str, source: str, *, certain: bool = True) -> str:
     return _cut(text, found, source)
 
 
+def require_document(text: str, source: str) -> None:
+    """Raise ConfigError for a cluster file that says nothing, as a failed template or a shell's `>` leaves it."""
+    if all(map(_is_empty, _compose(text))):
+        raise ConfigError(source, 1, "", "the file is empty, which would reset the whole cluster to its defaults; to do that, write {}")
+
+
 def _compose(text: str) -> list[yaml.Node]:
     return list(yaml.compose_all(text, Loader=Composer))
 

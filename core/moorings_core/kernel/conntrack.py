@@ -10,6 +10,7 @@ import os
 import socket
 import struct
 from collections.abc import Iterable, Iterator, Mapping
+from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
@@ -98,6 +99,10 @@ class Conntrack:
             and destination in ("", flow.original.destination)
             and port in (0, flow.original.destination_port)
         ]
+
+    def sample(self, count: int) -> list[Flow]:
+        """Return some flows of any family and protocol, in the order of the kernel's hash table. Close the socket next. Raises OSError."""
+        return [_flow(message.body, message.family) for message in islice(self._ask(GET, wire.F_DUMP, socket.AF_UNSPEC, b""), count)]
 
     def flows_of(self, address: str) -> list[Flow]:
         """Return the flows of any protocol that an address has started or answers. Raises OSError.

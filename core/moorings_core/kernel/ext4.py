@@ -25,6 +25,14 @@ STATE_CLEAN = 1
 NEEDS_RECOVERY = 4
 UNCORRECTED = 4
 """The lowest exit code of e2fsck that is a failure"""
+OPERATIONAL_ERROR = 8
+"""The bit of its exit code for a check that could not be made"""
+UNKNOWN_FEATURE = "has unsupported feature(s)"
+PORTABLE_FEATURES = (
+    "none,64bit,dir_index,dir_nlink,ext_attr,extent,extra_isize,filetype,flex_bg,has_journal,huge_file,large_file,metadata_csum,"
+    "resize_inode,sparse_super"
+)
+"""For `mkfs.ext4 -O`. A newer mkfs would add features, such as orphan_file, that the e2fsck of another node does not know"""
 
 
 class Damaged(OSError):
@@ -63,6 +71,11 @@ def _check(device: Path) -> None:
     command = [programs.find("e2fsck") or "e2fsck", "-pf" if errors else "-p", str(device)]
     result = programs.run(with_initial_limit(command), timeout=programs.NO_LIMIT, check=False)  # its time grows with the files
     report = " ".join(f"{result.stdout} {result.stderr}".split())[-400:]
+    if result.returncode > 0 and result.returncode & OPERATIONAL_ERROR:
+        if errors or state != STATE_CLEAN or UNKNOWN_FEATURE not in report:
+            raise OSError(f"the file system on {device} needs a check that e2fsck could not make, and was not mounted ({report})")
+        log.warning("e2fsck is too old for a file system, so the kernel replays its journal", device=str(device), report=report)
+        return
     if not 0 <= result.returncode < UNCORRECTED:
         raise Damaged(f"the file system on {device} is damaged, and was not mounted: copy it, then run `e2fsck -f` on it ({report})")
     if result.returncode or errors or state != STATE_CLEAN:

@@ -190,6 +190,11 @@ def detach_named(name: str) -> None:
         _detach_if(path, partial(_may_have, path, name))
 
 
+def detach_if_backed_by(path: str, file: str) -> None:
+    """Detach a device if its file still has a `backing_path`, now or with its last user."""
+    _detach_if(path, lambda: backing_path(path) == file)
+
+
 def _detach_if(path: str, is_meant: Callable[[], bool]) -> None:
     """A device that clears itself can go to another file at any moment, except while it is open."""
     try:

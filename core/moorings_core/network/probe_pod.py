@@ -60,13 +60,14 @@ FAMILIES = {
 class Ping(NamedTuple):
     """size: of the IP packet, which may not be fragmented. allows_icmp: whether an ICMP echo may stand in for the UDP one.
 
-    is_tcp: a handshake instead of an echo.
+    is_tcp: a handshake with `port` instead of an echo.
     """
 
     address: str
     size: int
     allows_icmp: bool = True
     is_tcp: bool = False
+    port: int = ECHO_PORT
 
 
 def probe_addresses(node: Peer) -> tuple[str, ...]:
@@ -109,7 +110,7 @@ class ProbePod:
                 version = ip_address(ping.address).version
                 if ping.is_tcp:
                     caller = stack.enter_context(self.tcp_socket(version))
-                    if caller.connect_ex((ping.address, ECHO_PORT)) in (0, errno.EINPROGRESS):
+                    if caller.connect_ex((ping.address, ping.port)) in (0, errno.EINPROGRESS):
                         selector.register(caller, selectors.EVENT_WRITE, partial(_handshake, selector, caller, token))
                     continue
                 with suppress(OSError):  # counts as unanswered

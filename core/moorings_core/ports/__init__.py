@@ -6,7 +6,7 @@ point (see `config.backends`).
 Start at `backend`, which defines the shape that all backends share.
 
     the ports                 network, proxy, dns, gateway, storage, disks, cloud, provisioning, store, backup, runtime
-    what a backend declares   parameters, shapes, needs, cleanup
+    what a backend declares   parameters, shapes, needs, cleanup, volume_traits
     what a backend is given   node, server
     the Kubernetes API        client, objects, errors, flows
     the cluster file          cluster, machines, topology, links, simulation, feature_gates

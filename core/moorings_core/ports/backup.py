@@ -4,8 +4,8 @@ An entry point of the group `moorings.backup`, named as the scheme of `server.ba
 If it also has `create_in_cloud(config, backend, parameters)`, that is called instead, with the cluster's section `cloud`.
 """
 
-from collections.abc import Sequence
-from typing import Protocol
+from collections.abc import Mapping, Sequence
+from typing import Protocol, runtime_checkable
 
 
 class BackupTarget(Protocol):
@@ -27,3 +27,36 @@ class BackupTarget(Protocol):
 
     def delete(self, name: str) -> None:
         """Delete a file; one that is gone already is no error."""
+
+
+@runtime_checkable
+class ObjectStore(BackupTarget, Protocol):
+    """A target that can hold a restic repository. Names may have slashes, and several threads call it at a time.
+
+    The methods below raise `PermissionError` if the caller's credentials are refused.
+    """
+
+    def sizes(self, prefix: str) -> Mapping[str, int]:
+        """Return the sizes in bytes, by name, of all files whose names begin with a prefix."""
+
+    def read(self, name: str, first: int, last: int | None) -> bytes:
+        """Return what a file has of a range of bytes.
+
+        Args:
+            name: The file's name within the target.
+            first: The offset of the first byte.
+            last: The offset of the last byte, or None for the end of the file.
+
+        Raises:
+            FileNotFoundError: There is no such file.
+        """
+
+
+def byte_range(first: int, last: int | None) -> str:
+    """Return the value of HTTP's header Range for a call of `ObjectStore.read`.
+
+    Args:
+        first: The offset of the first byte.
+        last: The offset of the last byte, or None for the end of the file.
+    """
+    return f"bytes={first}-" if last is None else f"bytes={first}-{last}"

@@ -5,8 +5,9 @@ with the values in this module: `plan(desired, desired)` must be empty, and oper
 `moorings_testing.contracts.cloud`.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from enum import IntEnum
 from typing import Any, Generic, Protocol, TypeVar, runtime_checkable
 
 from .objects import Key
@@ -46,6 +47,59 @@ class ChecksAccess(Protocol):
         Raises:
             MooringsError: The read failed. The message includes the cloud's response.
         """
+
+
+@dataclass(frozen=True, slots=True)
+class Outlook:
+    """What a cloud's component would do to its resources. Their groups are named by a Service, as NAMESPACE/NAME, or by a word.
+
+    Attributes:
+        pending: The groups that it would change.
+        problems: For each group that it can't build, and each node that its resources would miss, the reason.
+        addresses: For each Service that has addresses, those that it would keep.
+        unadmitted: The groups that would stay without their firewall rules.
+    """
+
+    pending: Sequence[str]
+    problems: Mapping[str, str]
+    addresses: Mapping[Key, Sequence[str]]
+    unadmitted: Sequence[str] = ()
+
+
+@runtime_checkable
+class PlansResources(Protocol):
+    """A cloud's component beside the API server that can tell a swap of its parameters what would change."""
+
+    async def outlook(self) -> Outlook:
+        """Compare the cloud's resources with those that these parameters ask for, by reading alone. This is called instead of `run`.
+
+        Raises:
+            MooringsError: The cloud can't be read.
+        """
+
+
+class Reach(IntEnum):
+    """Who learns where an address is. A higher value also serves the clients of the lower ones."""
+
+    NONE = 0
+    """The address is not announced."""
+    STATIC_ROUTE = 1
+    """It is announced on a link whose subnet does not contain it, so only a router with a route to that link finds it."""
+    BGP = 2
+    """Routers learn it."""
+    LINK = 3
+    """The hosts and routers in its subnet get an answer to ARP or neighbour discovery."""
+
+
+@runtime_checkable
+class AnnouncingNode(Protocol):
+    """A cloud's component on a node that announces addresses. A swap of its parameters compares them before and afterwards."""
+
+    async def announced(self, addresses: Sequence[str]) -> Mapping[str, Reach]:
+        """Return how this node announces the addresses at the moment. This is called during `run`."""
+
+    async def announceable(self, addresses: Sequence[str]) -> Mapping[str, Reach]:
+        """Return how this node could announce the addresses with these parameters. This is called instead of `run`."""
 
 
 @dataclass(frozen=True, slots=True)

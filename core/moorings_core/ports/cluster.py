@@ -50,6 +50,8 @@ class BackupsConfig:
         keep: The number of backups to keep.
         max_age: The seconds after which a backup is deleted.
         endpoint: The URL of an S3 service other than AWS.
+        region: The S3 region that a command's `--region` names.
+        ca_file: The authorities of the S3 service that a command's `--ca-file` names.
     """
 
     to: str = ""
@@ -57,11 +59,41 @@ class BackupsConfig:
     keep: int = 48
     max_age: float = 30 * 86400
     endpoint: str = ""
+    region: str = ""
+    ca_file: str = ""
 
     @property
     def scheme(self) -> str:
         """The scheme of `to`, "" for a directory."""
         return "" if self.to.startswith("/") else self.to.partition("://")[0]
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterBackupsConfig:
+    """The schedule on which a cluster backs up its objects, its keys and the data of its volumes.
+
+    Attributes:
+        to: The repository, as a directory or "s3://BUCKET/PREFIX", or "" for no backups. See also `server_identity`.
+        schedule: A cron expression.
+        keep: The number of backups to keep.
+        sample_percent: The part of the repository that each backup reads back. With any, it also restores and compares some files.
+        live: Whether volumes are read without a snapshot or a pause.
+        exclude: The namespaces and claims, as NAMESPACE/CLAIM, whose data is left out.
+        endpoint: The URL of an S3 service other than AWS.
+        password_file: A file on the user's machine with the repository's password, or "" for a generated one.
+        server_identity: Whether the servers' identity in the cloud is used instead of keys. `to` may then be "gs://BUCKET/PREFIX",
+            or "" for the cluster's own bucket.
+    """
+
+    to: str = ""
+    schedule: str = "0 3 * * *"
+    keep: int = 14
+    sample_percent: int = 1
+    live: bool = False
+    exclude: tuple[str, ...] = ()
+    endpoint: str = ""
+    password_file: str = ""
+    server_identity: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,6 +160,7 @@ class ServerConfig:
     scheduler: str | Mapping[str, Any] = ""
     feature_gates: Mapping[str, bool] = field(default_factory=dict)
     certificate_names: tuple[str, ...] = ()
+    cluster_backups: ClusterBackupsConfig = field(default_factory=ClusterBackupsConfig)
 
     def has_gate(self, name: str) -> bool:
         """Whether a feature gate of `feature_gates.py` is on."""
@@ -353,6 +386,27 @@ class LabMount:
 
 
 @dataclass(frozen=True, slots=True)
+class LabKubernetes:
+    """Which Kubernetes a lab runs.
+
+    Attributes:
+        upstream: A release of upstream's, such as "1.34" or "1.34.3"; "" for moorings' own core.
+        source: Where its programs come from: a URL, "conda-forge" or a directory; "" for the default.
+        flags: More flags of its programs, by program and without dashes.
+        kube_proxy: Whether a new lab deploys kube-proxy.
+        core_dns: Whether a new lab deploys CoreDNS.
+        backends: Whether moorings' backends run. Without them, the user installs a pod network.
+    """
+
+    upstream: str = ""
+    source: str = ""
+    flags: Mapping[str, Mapping[str, str]] = field(default_factory=dict, hash=False)
+    kube_proxy: bool = False
+    core_dns: bool = False
+    backends: bool = True
+
+
+@dataclass(frozen=True, slots=True)
 class LabConfig:
     """The settings of a lab, with its real and simulated nodes. They apply only to `moorings up`.
 
@@ -374,6 +428,7 @@ class LabConfig:
     manifests: tuple[str, ...] = ()
     mounts: tuple[LabMount, ...] = ()
     images: tuple[str, ...] = ()
+    kubernetes: LabKubernetes = field(default_factory=LabKubernetes)
 
     @property
     def servers(self) -> tuple[str, ...]:

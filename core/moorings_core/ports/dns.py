@@ -26,8 +26,9 @@ Contract suite: moorings_testing.contracts.dns.
 """
 
 import ipaddress
+from collections.abc import Awaitable, Callable, Sequence
 from enum import Enum
-from typing import Protocol, runtime_checkable
+from typing import NamedTuple, Protocol, runtime_checkable
 
 from .node import NodeContext
 from .objects import Object, name_of, uid_of
@@ -87,6 +88,33 @@ class ReconfigurableDns(Protocol):
             context: The node's context, with the new DNS settings.
             role: The server's role, which determines its endpoint's conditions.
         """
+
+
+class Question(NamedTuple):
+    """A DNS question.
+
+    Attributes:
+        name: The name in lower case, without the last dot.
+        type: The number of the record type, such as 1 for A.
+    """
+
+    name: str
+    type: int
+
+
+Responder = Callable[[bytes], Awaitable[bytes]]
+"""A coroutine function that returns the response to a DNS query."""
+
+
+@runtime_checkable
+class ComparableDns(Protocol):
+    """A DNS component that lets a swap try other settings on the names in use. Its methods are called during `run`."""
+
+    def questions_in_use(self) -> Sequence[Question]:
+        """Return questions for outside names that clients rely on, the most important first."""
+
+    def responder(self, context: NodeContext, /) -> Responder:
+        """Return a function that answers as this server would with the context's DNS settings. Clients are not affected."""
 
 
 @runtime_checkable

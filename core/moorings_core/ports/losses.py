@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import NamedTuple
@@ -22,6 +22,7 @@ class Waiver(StrEnum):
     ALLOW_DNS_LOSS = "allowDnsLoss"
     ALLOW_DATA_LOSS = "allowDataLoss"
     ALLOW_STRANDING = "allowStranding"
+    ALLOW_LOCAL_VOLUMES = "allowLocalVolumes"
     IGNORE_BUDGETS = "ignoreBudgets"
 
     @property
@@ -60,6 +61,11 @@ class ObjectName(NamedTuple):
     def of(cls, kind: str, obj: Object, detail: str = "") -> ObjectName:
         """Return the name of an object. The kind is passed separately, because the items of a list don't carry it."""
         return cls(kind, *key_of(obj), detail)
+
+    @property
+    def identity(self) -> ObjectName:
+        """The name without its detail."""
+        return self._replace(detail="")
 
     def __str__(self) -> str:
         key = Key(self.namespace, self.name)
@@ -120,6 +126,21 @@ class Forecast:
     losses: Sequence[Loss] = ()
     refusals: Sequence[str] = ()
     notes: Sequence[str] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class NodeNeed:
+    """Something that a backend serves only while the cluster has a Ready node of a certain kind.
+
+    Attributes:
+        is_met_by: Whether a Node is of that kind. It may have only its name, labels and taints.
+        loss: What a plan names if it removes or relabels the last such node.
+        is_served_by: Whether a Node of that kind has begun to serve. `apply` waits for that before it takes the labels from another.
+    """
+
+    is_met_by: Callable[[Object], bool]
+    loss: Loss
+    is_served_by: Callable[[Object], bool] = lambda node: True
 
 
 def enumeration(names: Sequence[str], unnamed: int = 0) -> str:

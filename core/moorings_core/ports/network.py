@@ -401,6 +401,18 @@ class StandbyTransport(Transport, Protocol):
 
 
 @runtime_checkable
+class SpeaksToRouters(StandbyTransport, Protocol):
+    """A transport that tells routers outside the cluster where the pods are. Probes between nodes can't show whether that works."""
+
+    async def require_routers(self, own: Peer) -> None:
+        """Check, after a swap's switch, that the routers of these parameters listen.
+
+        Raises:
+            NetworkError: None of them does.
+        """
+
+
+@runtime_checkable
 class ReconfigurableNetwork(Protocol):
     """A component that wires pods and takes a new configuration while it runs.
 

@@ -12,6 +12,8 @@ RECLAIMED = "reclaimed.moorings.dev/"
 """The prefix of the extended resources that a node with over-commit publishes."""
 FOLLOWS_SWAPS = "MooringsBackendSwap"
 """Declared feature of a Node whose agent reports the stages of BackendSwaps."""
+MEASURES_VOLUMES = "MooringsVolumeMeasuring"
+"""Declared feature of a Node whose agent counts a volume's files for the dry run of a VolumeMove."""
 READS_PASSWORDS = "moorings.dev/reads-passwords"
 """Node annotation, "true": the agent reads passwords of the cluster file in the Secret kube-system/moorings."""
 

@@ -13,6 +13,7 @@ from typing import Any, TypeVar
 from .needs import Need
 from .objects import Object
 from .shapes import Shape
+from .volume_traits import VolumeTraits
 
 T = TypeVar("T")
 Check = Callable[[Any], str]
@@ -31,7 +32,7 @@ class Capability(StrEnum):
     LOAD_BALANCERS = "load balancers"
     """A cloud serves Services of type LoadBalancer."""
     ROUTES = "routes"
-    """A cloud routes the nodes' pod ranges, or a gateway serves Ingresses and the Gateway API's routes."""
+    """A cloud routes the nodes' pod ranges, a network tells them to routers, or a gateway serves Ingresses and Gateways."""
     SNAPSHOTS = "snapshots"
     """A storage backend takes snapshots of volumes."""
     GROUP_SNAPSHOTS = "group snapshots"
@@ -42,6 +43,8 @@ class Capability(StrEnum):
     """Pods can use volumes as raw block devices."""
     SHARED_VOLUMES = "shared volumes"
     """Several nodes can mount a volume's file system at once. Sharing only raw block devices does not count."""
+    SESSION_HANDOVER = "session handover"
+    """A proxy keeps its clients' session affinity in a swap from or to another proxy that has this capability."""
     DURABILITY = "durability"
     """A store keeps its objects across a restart."""
 
@@ -114,8 +117,10 @@ class Declaration:
         routed_outside_if: For a network, the parameter that makes it need the cloud's routes to the nodes' pod ranges.
         takes_driver_name: Whether a storage backend registers under the name in its parameter `driver`.
         address_pools: For a cloud, the parameter that lists its address pools, which should not overlap the cluster's ranges.
+        egress_ranges: For a cloud, the parameter that lists the egress addresses that its nodes announce.
         election_leases: For a cloud, a prefix. Nodes may take the Leases in kube-system that are named by it and a Service's UID.
         located_by: For a cloud, the parameters that locate its resources. With other values, it would not find them.
+        leaves_routes: For a cloud, whether its routes to pods stay when other parameters switch them off.
         fences: Whether ControllerUnpublishVolume stops even a running node from writing. If so, pods leave lost nodes at once.
         controller_in_server: Whether a storage backend's CSI controller service runs in the server (see `storage`).
         capabilities: A function that returns what the backend offers with the given parameters, or None if that is unknown. A capability
@@ -123,6 +128,15 @@ class Declaration:
         needs: Everything that it may need of a machine. Each need says for which parameters it applies.
         implementation: The backend as "module" or "module:attribute", for a declaration in the group `moorings.backends`.
         real_root_for: What it uses that a user namespace lacks, such as "loop devices". Rootless labs refuse it with these words.
+        volume_traits: For storage, a function that describes new volumes. It gets the parameters of the driver and of the StorageClass.
+        forecast: For a network, proxy, cloud or gateway, a coroutine function as "module:attribute" that returns a `losses.Forecast`
+            of what it would not serve. It gets a client, with which it may only read, and the present and the wanted configuration.
+            It runs in servers and in commands.
+        address_annotations: For a cloud, the annotations of a Service that decide which address its load balancer gets.
+        node_needs: For a cloud or gateway, a coroutine function as "module:attribute" that returns a list of `losses.NodeNeed`.
+            It gets a client, with which it may only read, and the configuration.
+        trial: A function as "module:attribute" that writes the backend's usual rules, and raises MooringsError if the kernel refuses
+            them. `moorings doctor` and hosts call it without arguments, in a thread with a network namespace of its own.
     """
 
     parameters: Sequence[Parameter] = ()
@@ -144,6 +158,13 @@ class Declaration:
     needs: Sequence[Need] = ()
     implementation: str = ""
     real_root_for: str = ""
+    volume_traits: Callable[[Mapping[str, Any]], VolumeTraits] | None = None
+    forecast: str = ""
+    address_annotations: Sequence[str] = ()
+    node_needs: str = ""
+    leaves_routes: bool = False
+    egress_ranges: str = ""
+    trial: str = ""
 
 
 def always(*items: T) -> Callable[[Mapping[str, Any]], Sequence[T]]:

@@ -86,6 +86,7 @@ class Machine:
         provider_id: Its Node's `spec.providerID`.
         internal_address: Its address in the cluster's network.
         external_address: Its public address. If empty, SSH and kubectl use the internal one, through the user's jump host or VPN.
+        type: Its present type, as a pool would name it. Without one, a resize that fails can't be undone.
     """
 
     name: str
@@ -96,6 +97,7 @@ class Machine:
     provider_id: str = ""
     internal_address: str = ""
     external_address: str = ""
+    type: str = field(default="", compare=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -202,6 +204,54 @@ class AsksAccount(Protocol):
 
     def billed(self, new: Sequence[PoolConfig]) -> Sequence[str]:
         """Return an entry, such as "machine e2-small", for each resource that the new machines add to the bill. Changes nothing."""
+
+
+@runtime_checkable
+class AsksAboutExchanges(Protocol):
+    """A provisioner that can tell in advance whether machines can be resized or replaced."""
+
+    def ask_exchange(self, new: Sequence[PoolConfig], freed: Sequence[Machine]) -> Sequence[Finding]:
+        """Return whether the account allows some machines in place of others. What can't be asked is skipped. Changes nothing.
+
+        Args:
+            new: The pool of each new machine. One that is resized is both new and freed.
+            freed: The existing machines that no longer count by then.
+        """
+
+
+@runtime_checkable
+class ReportsOutages(Protocol):
+    """A provisioner whose `machines` and `resources` leave out the zones that the cloud can't list. Its `destroy` fails meanwhile."""
+
+    def unreachable_zones(self) -> Sequence[str]:
+        """Return the zones that the last call of `machines` has left out."""
+
+
+@runtime_checkable
+class DeletesBilled(Protocol):
+    """A provisioner that can stop a cluster's costs while some of it can't be deleted."""
+
+    def delete_billed(self, *, delete_disks: bool) -> None:
+        """Delete the part of `destroy` that costs money, even if machines remain. After a failure, go on and raise it at the end.
+
+        `find_cluster` must still find the UID.
+
+        Args:
+            delete_disks: Whether to delete data disks and their snapshots too.
+        """
+
+
+@runtime_checkable
+class KeepsHostKeys(Protocol):
+    """A provisioner whose cloud forgets a machine's host keys unless they are saved."""
+
+    def keep_host_keys(self, machine: Machine, keys: Sequence[str]) -> None:
+        """Have `host_keys` return one of these keys from now on, on any workstation.
+
+        Args:
+            machine: An existing machine of this cluster.
+            keys: Its public host keys as "TYPE BASE64", with which a login has succeeded.
+        """
 
 
 @runtime_checkable

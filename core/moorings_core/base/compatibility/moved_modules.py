@@ -13,6 +13,7 @@ from importlib.machinery import ModuleSpec, PathFinder
 from types import CodeType, ModuleType
 
 MOVED = {
+    "moorings_cloud.cli.survey": "moorings_cloud.controller.survey",
     "moorings_cloud.controller.facts_reader": "moorings_cloud.controller.service_controller",
     "moorings_cloud.gce.access": "moorings_cloud.gce.provider",
     "moorings_cloud.gce.disk_handles": "moorings_cloud.gce.disks",
@@ -157,6 +158,7 @@ MOVED = {
     "moorings_core.controllers": "moorings_core.kubernetes.controllers",
     "moorings_core.controllers.podautoscaler.status": "moorings_core.kubernetes.controllers.podautoscaler.horizontal",
     "moorings_core.controllers.volumes.backups": "moorings_core.volumes.controllers.backups",
+    "moorings_core.controllers.volumes.backups.future_pods": "moorings_core.volumes.controllers.future_pods",
     "moorings_core.controllers.volumes.mover_objects": "moorings_core.volumes.controllers.mover_objects",
     "moorings_core.controllers.volumes.moves": "moorings_core.volumes.controllers.moves",
     "moorings_core.cri": "moorings_core.kubernetes.cri",
@@ -316,6 +318,7 @@ MOVED = {
     "moorings_core.swaps.services.probe_service": "moorings_core.swaps.services.steps",
     "moorings_core.swaps.storage.claim_groups": "moorings_core.volumes.planning.claim_groups",
     "moorings_core.swaps.storage.cluster_view": "moorings_core.volumes.planning.cluster_view",
+    "moorings_core.swaps.storage.driver_set": "moorings_core.volumes.planning.driver_set",
     "moorings_core.swaps.storage.moves": "moorings_core.volumes.planning.moves",
     "moorings_core.swaps.storage.rescheduling": "moorings_core.volumes.planning.rescheduling",
     "moorings_core.swaps.validation": "moorings_core.swaps.phases",

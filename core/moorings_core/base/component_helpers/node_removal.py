@@ -1,4 +1,4 @@
-"""What is lost when nodes leave a cluster: their data, pods without an owner, and workloads that no other node can take. Pure.
+"""What is lost when nodes leave a cluster: their data, pods without an owner, Jobs, and workloads that no other node can take. Pure.
 
 Room and affinity between pods are not predicted. The health check after the drain finds those, while the node can still be kept.
 """
@@ -8,12 +8,14 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from moorings_core.base.scheme.selectors import from_label_selector
-from moorings_core.ports.losses import Loss, LossKind, ObjectName, Waiver, enumeration
+from moorings_core.ports.losses import Loss, LossKind, NodeNeed, ObjectName, Waiver, enumeration
 from moorings_core.ports.objects import Key, Object, annotation_of, annotations_of, is_deleting, key_of, labels_of, name_of, status_of
 
 from . import pod_references
 from .conditions import is_ready
 from .csi_names import SNAPSHOT_TOPOLOGY
+from .idle_workloads import idle_pods
+from .job_evictions import evicted_jobs, is_fatal
 from .node_affinity import is_selected
 from .tolerations import Tolerations
 from .volume_nodes import is_node_path, is_released, reaches
@@ -27,6 +29,7 @@ DATA_ADVICE = {
     "PersistentVolume": "`moorings volume forget` deletes the old volumes of moves",
     "VolumeSnapshot": "a snapshot can't move, so restore or delete it",
 }
+IDLE_ADVICE = "their pods can start again once you have deleted or restored those claims"
 COMMON_LABELS = ("kubernetes.io/os", "kubernetes.io/arch", "topology.kubernetes.io/region")
 
 
@@ -40,14 +43,22 @@ class Placement:
         volumes: Iterable[Object],
         snapshot_contents: Iterable[Object] = (),
         budgets: Iterable[Object] = (),
+        workloads: Mapping[str, Sequence[Object]] | None = None,
     ) -> None:
+        """workloads: those with a pod template, by kind."""
+        self._jobs = (workloads or {}).get("Job", ())
+        self._idle = list(idle_pods(workloads or {}))
         self._spent_budgets = [budget for budget in budgets if not budget.get("status", {}).get("disruptionsAllowed")]
         self.nodes = {name_of(node): node for node in nodes}
+        self.needs: list[NodeNeed] = []
         self._arrivals: list[Object] = []
+        self._relabelled: dict[str, Object] = {}
         self._pods: dict[str, list[Object]] = defaultdict(list)
         self._local: dict[str, list[ObjectName]] = defaultdict(list)
         self._by_affinity: dict[str, list[Object]] = defaultdict(list)
         self._by_claim: dict[Key, Object] = {}
+        self._selecting: list[Object] = []
+        """the pods with a controller that ask for labels of a node"""
         self._ready = Counter[str]()
         self._ailing: set[str] = set()
         for pod in filter(is_evictable, pods):
@@ -73,6 +84,11 @@ class Placement:
         if zone:
             known |= {key: value for node in self.nodes.values() for key, value in labels_of(node).items() if value == zone}
         self._arrivals.append({"metadata": {"name": name, "labels": {**known, HOSTNAME: name, **labels}}, "spec": {"taints": taints}})
+
+    def expect_labels(self, name: str, labels: Mapping[str, str | None]) -> None:
+        """Count on the labels that the same change gives a present node. None removes one."""
+        if name in self.nodes:
+            self._relabelled[name] = with_labels(self.nodes[name], labels)
 
     def pods_on(self, names: Iterable[str]) -> list[Object]:
         """Return the pods that a drain of some nodes evicts."""
@@ -104,20 +120,24 @@ class Placement:
         """Return the pods that a node no longer admits with other labels, where None removes one, and with further taints."""
         if name not in self.nodes:
             return []
-        merged = {key: value for key, value in {**labels_of(self.nodes[name]), **labels}.items() if value is not None}
-        changed = {"metadata": {"name": name, "labels": merged}, "spec": {"taints": taints}}
+        changed = with_labels(self.nodes[name], labels) | {"spec": {"taints": taints}}
         pods = [pod for pod in self.pods_on([name]) if _is_live(pod) and not _admits(changed, pod, ())]
         evicted = self.pods_evicted_by(name, taints)
-        unfit = [ObjectName.of("Pod", pod) for pod in pods]
+        remaining = [changed, *self._remaining([name])]
+        stranded = self._stranded_by_labels(name, labels)
+        unfit = [ObjectName.of("Pod", pod) for pod in pods] + self._stranded_idle([self.nodes[name]], remaining)
+        unfit = [each for each in unfit if each not in stranded]
         advice = "a NoExecute taint also evicts the running ones that don't tolerate it" if evicted else ""
         losses = [
+            Loss(LossKind.NODE, "the last node for future pods of", stranded, f"they need the labels of {name}", Waiver.ALLOW_STRANDING),
             Loss(LossKind.NODE, f"{name} as a node for new pods like", unfit, advice),
             *self._of_evictions(evicted, self._staying([name])),
+            *self._unmet_needs([self.nodes[name]], remaining),
         ]
         return [loss for loss in losses if loss.objects]
 
-    def losses(self, leaving: Collection[str], also_leaving: Collection[str] = ()) -> list[Loss]:
-        """Return what goes with some nodes, if the others that leave can't take anything."""
+    def losses(self, leaving: Collection[str], also_leaving: Collection[str] = (), *, for_good: bool = True) -> list[Loss]:
+        """Return what goes with some nodes, if the others that leave can't take anything. for_good: the nodes don't come back."""
         staying = self._staying({*leaving, *also_leaving})
         pods = [pod for pod in self.pods_on(leaving) if _is_live(pod)]
         local = self.data_on(leaving)
@@ -128,12 +148,20 @@ class Placement:
                 place = self._last_place(homes[0])
                 local += [_volume_name(volume, place) for volume in volumes if is_node_path(volume)]
                 disks += [_volume_name(volume, place) for volume in volumes if not is_node_path(volume)]
+        nodes = [self.nodes[name] for name in leaving if name in self.nodes and for_good]
+        remaining = self._remaining({*leaving, *also_leaving})
+        lost_claims = {Key(name.namespace, name.name) for name in local}
+        stranded = self._stranded_idle(nodes, remaining, lost_claims)
+        without_data = [name for name in self._stranded_idle(nodes, remaining) if name not in stranded]
         losses = [
             Loss(
                 LossKind.DATA, "the data of", local, "; ".join(sorted({DATA_ADVICE[name.kind] for name in local})), Waiver.ALLOW_DATA_LOSS
             ),
             Loss(LossKind.NODE, "the last node for the volumes of", disks, waiver=Waiver.ALLOW_STRANDING),
+            Loss(LossKind.NODE, "the last node for future pods of", stranded, waiver=Waiver.ALLOW_STRANDING),
+            Loss(LossKind.NODE, "the node with the claims of", without_data, IDLE_ADVICE, Waiver.ALLOW_DATA_LOSS),
             *self._of_evictions(pods, staying),
+            *self._unmet_needs(nodes, remaining),
         ]
         return [loss for loss in losses if loss.objects]
 
@@ -148,13 +176,65 @@ class Placement:
         return [
             Loss(LossKind.POD, "the last Ready replicas", last, advice, Waiver.ALLOW_STRANDING),
             Loss(LossKind.DATA, "the emptyDir volumes of", scratch),
+            *self.job_losses(evicted),
         ]
+
+    def job_losses(self, pods: Iterable[Object]) -> list[Loss]:
+        """Return what the end of some pods costs their Jobs."""
+        failing: list[ObjectName] = []
+        repeating: list[ObjectName] = []
+        for job, own in evicted_jobs(self._jobs, filter(_is_live, pods)):
+            (failing if is_fatal(job, own) else repeating).append(ObjectName.of("Job", job))
+        return [
+            Loss(LossKind.POD, "the Jobs", failing, "an eviction fails them for good, so let them finish first", Waiver.ALLOW_STRANDING),
+            Loss(LossKind.POD, "the progress of the Jobs", repeating, "their pods start again"),
+        ]
+
+    def _stranded_idle(self, before: Sequence[Object], after: Sequence[Object], ignored_claims: Collection[Key] = ()) -> list[ObjectName]:
+        """Return the workloads without pods that one of some nodes admits, and none of the others."""
+
+        def is_admitted(pod: Object, nodes: Iterable[Object]) -> bool:
+            volumes = [volume for volume in self._volumes_of(pod) if _claim_of(volume) not in ignored_claims]
+            named = (node for node in nodes if pod["spec"].get("nodeName") in (None, "", name_of(node)))
+            return any(_admits(node, pod, volumes) for node in named)
+
+        return [name for name, pod in self._idle if is_admitted(pod, before) and not is_admitted(pod, after)]
+
+    def _stranded_by_labels(self, name: str, labels: Mapping[str, str | None]) -> list[ObjectName]:
+        """A pod may run elsewhere than its successor could, because labels were moved before."""
+        node = self.nodes[name]
+        changed = with_labels(node, labels)
+        if labels_of(changed) == labels_of(node):
+            return []
+        after = [changed, *self._remaining([name])]
+        stranded = []
+        for pod in self._selecting:
+            volumes = self._volumes_of(pod)
+            if _admits(node, pod, volumes) and not any(_admits(other, pod, volumes) for other in after):
+                stranded.append(ObjectName.of("Pod", pod))
+        return stranded + self._stranded_idle([node], after)
+
+    def _unmet_needs(self, before: Sequence[Object], after: Sequence[Object]) -> list[Loss]:
+        """Return the losses of the needs that one of some nodes meets, and none of the others that are Ready or new."""
+        working = [node for node in after if is_ready(node) or "status" not in node]
+        return [need.loss for need in self.needs if any(map(need.is_met_by, before)) and not any(map(need.is_met_by, working))]
+
+    def _remaining(self, gone: Collection[str]) -> list[Object]:
+        """A node that is cordoned or not Ready may be back when a pod needs it."""
+        present = self.nodes | self._relabelled
+        return [node for node in (*present.values(), *self._arrivals) if name_of(node) not in gone]
+
+    def _volumes_of(self, pod: Object) -> list[Object]:
+        claims = (Key(key_of(pod).namespace, name) for name in sorted(pod_references.claims(pod)))
+        return [self._by_claim[claim] for claim in claims if claim in self._by_claim]
 
     def _add_pod(self, pod: Object) -> None:
         node = pod["spec"].get("nodeName", "")
         self._pods[node].append(pod)
         if not _is_live(pod) or owner_of(pod).get("kind") in (None, "Job"):
             return
+        if pod["spec"].get("nodeSelector") or _node_affinity(pod):
+            self._selecting.append(pod)
         if is_ready(pod):
             self._ready[_owner_uid(pod)] += 1
         elif is_ready(self.nodes.get(node, {})):  # a pod without a working node tells nothing about its successors
@@ -181,8 +261,7 @@ class Placement:
         verdicts: dict[str, bool] = {}
         for pod in pods:
             spec = pod["spec"]
-            claims = (Key(key_of(pod).namespace, name) for name in sorted(pod_references.claims(pod)))
-            volumes = [self._by_claim[claim] for claim in claims if claim in self._by_claim]
+            volumes = self._volumes_of(pod)
             affinities = [volume["spec"].get("nodeAffinity") for volume in volumes]
             needs = json.dumps([spec.get("nodeSelector"), _node_affinity(pod), spec.get("tolerations"), affinities])
             if needs not in verdicts:
@@ -248,3 +327,9 @@ def _claim_of(volume: Object) -> Key | None:
 def _volume_name(volume: Object, place: str) -> ObjectName:
     claim = _claim_of(volume)
     return ObjectName("PersistentVolumeClaim", *claim, place) if claim else ObjectName.of("PersistentVolume", volume, place)
+
+
+def with_labels(node: Object, labels: Mapping[str, str | None]) -> Object:
+    """Return a Node with changed labels. None removes one."""
+    merged = {key: value for key, value in {**labels_of(node), **labels}.items() if value is not None}
+    return node | {"metadata": node["metadata"] | {"labels": merged}}

@@ -17,13 +17,13 @@ from moorings_core.ports.losses import ObjectName
 from moorings_core.ports.objects import Object, condition_of, is_deleting, key_of, labels_of, owner_references_of, status_of, uid_of
 
 from .conditions import is_ready
+from .container_restarts import MAX_PROBE_SECONDS, Restart, probes_of, restarts_of, seconds_to_fail
 
 READY_PODS = "has {healthy} of {wanted} pods Ready"
 READINESS = "is not Ready"
 ENDPOINTS = "has no ready endpoint"
 ADDRESS = "has no load balancer address"
 BINDING = "is not Bound"
-MAX_PROBE_SECONDS = 60.0
 NOT_SPREAD = "didn't match pod topology spread constraints"
 SERVICE_NAME = "kubernetes.io/service-name"
 
@@ -45,6 +45,8 @@ class Reading:
     level: Level
     started: float = 0.0
     """The timestamp of the latest start of a container that is Ready without a probe, and so has proved nothing yet"""
+    restarts: Sequence[Restart] = ()
+    """Those of the Ready pods' containers"""
 
     @property
     def id(self) -> str:
@@ -106,6 +108,7 @@ def of_workloads(
     present = Counter[str]()
     misplaced = Counter[str]()
     started = defaultdict[str, float](float)
+    restarts = defaultdict[str, list[Restart]](list)
     others: dict[str, ObjectName] = {}
     for pod in filter(is_expected_to_run, pods):
         name, uid = _workload_of(pod, known)
@@ -113,6 +116,7 @@ def of_workloads(
         if node in nodes and is_ready(pod):
             ready[uid] += 1
             started[uid] = max([started[uid], *_unprobed_starts(pod)])
+            restarts[uid] += restarts_of(pod)
         elif is_draining and NOT_SPREAD in (condition_of(pod, "PodScheduled") or {}).get("message", ""):
             ready[uid] += 1
         if node and node not in nodes:
@@ -128,10 +132,11 @@ def of_workloads(
             wanted = controller["spec"].get("replicas", 1)
             if kind == "DaemonSet":
                 wanted = status_of(controller).get("desiredNumberScheduled", 0) - misplaced[uid]
-            yield Reading(ObjectName.of(kind, controller), uid, READY_PODS, Level(min(ready[uid], wanted), wanted), started[uid])
+            level = Level(min(ready[uid], wanted), wanted)
+            yield Reading(ObjectName.of(kind, controller), uid, READY_PODS, level, started[uid], restarts[uid])
     for uid, name in others.items():
         wanted = present[uid] - misplaced[uid] if name.kind == "Node" else present[uid]
-        yield Reading(name, uid, READINESS if name.kind == "Pod" else READY_PODS, Level(ready[uid], wanted), started[uid])
+        yield Reading(name, uid, READINESS if name.kind == "Pod" else READY_PODS, Level(ready[uid], wanted), started[uid], restarts[uid])
 
 
 def of_services(services: Iterable[Object], slices: Iterable[Object]) -> Iterator[Reading]:
@@ -165,16 +170,9 @@ def of_claims(claims: Iterable[Object]) -> Iterator[Reading]:
 
 
 def probe_seconds(pods: Iterable[Object]) -> float:
-    """Return how long readiness probes need to notice that a pod has lost what it depends on. An open port does not show that."""
-    longest = 0.0
-    for pod in filter(is_ready, pods):
-        for container in (*pod["spec"]["containers"], *(pod["spec"].get("initContainers") or ())):
-            probe = container.get("readinessProbe")
-            if probe and "tcpSocket" not in probe:
-                period = probe.get("periodSeconds", 10)
-                last_answer = min(probe.get("timeoutSeconds", 1), period)
-                longest = max(longest, period * probe.get("failureThreshold", 3) + last_answer + 1)
-    return min(longest, MAX_PROBE_SECONDS)
+    """Return how long probes need to notice that a pod has lost what it depends on. An open port does not show that."""
+    probes = (probe for pod in filter(is_ready, pods) for probe in probes_of(pod) if "tcpSocket" not in probe)
+    return min(max(map(seconds_to_fail, probes), default=0.0), MAX_PROBE_SECONDS)
 
 
 def is_expected_to_run(pod: Object) -> bool:

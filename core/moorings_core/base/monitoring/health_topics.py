@@ -25,6 +25,7 @@ class Topic(StrEnum):
     MOVES = "moves"
     CLUSTER_FILE = "cluster file"
     VOLUMES = "volumes"
+    FULL_VOLUMES = "full volumes"
     STORAGE = "storage"
     BACKUPS = "backups"
     NO_BACKUPS = "no backups"
@@ -39,6 +40,7 @@ OF_COMPONENT = {
     "bgp": Topic.BGP,
     "certificate": Topic.CERTIFICATES,
     "cloud": Topic.CLOUD,
+    "full volumes": Topic.FULL_VOLUMES,
     "storage": Topic.STORAGE,
     "store": Topic.STORE,
     "volumes": Topic.VOLUMES,

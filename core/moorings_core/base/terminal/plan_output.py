@@ -12,7 +12,7 @@ COLUMN_WIDTH = 48
 """A longer cell does not widen its column"""
 
 
-def plan_text(plan: Plan, limit: int = UNLIMITED) -> str:
+def plan_text(plan: Plan, limit: int = UNLIMITED, *, with_obstacles: bool = True) -> str:
     """Return a row for each step, at most `limit` wide. A single short detail stands in its row, and others below it."""
     if not plan.steps:
         return plan.unchanged
@@ -21,7 +21,7 @@ def plan_text(plan: Plan, limit: int = UNLIMITED) -> str:
     lines = [f"{plan.target}, {plan.server}" if plan.server else plan.target]
     for step in plan.steps:
         row = f"  {step.subject:<{subject_width}}  {step.change:<{change_width}}  {_how(step):<7}"
-        details = _details(step)
+        details = _details(step, step.obstacles if with_obstacles else ())
         if len(details) == 1 and len(row) + len(details[0]) < min(LINE_WIDTH, limit - 1):
             lines.append(f"{row}  {details[0]}")
         else:
@@ -55,9 +55,9 @@ def _how(step: PlanStep) -> str:
     return f"{step.method}, {step.scope}" if step.scope and not step.obstacles else _method(step)
 
 
-def _details(step: PlanStep) -> list[str]:
+def _details(step: PlanStep, obstacles: Iterable[str]) -> list[str]:
     losses = [f"you lose: {loss}" for loss in step.losses if loss.is_allowed(step.waivers)]
-    return [line for text in (*step.obstacles, *losses, *step.notes) for line in text.splitlines()]
+    return [line for text in (*obstacles, *losses, *step.notes) for line in text.splitlines()]
 
 
 def _width(cells: Iterable[str]) -> int:

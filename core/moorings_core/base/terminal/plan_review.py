@@ -32,9 +32,11 @@ class Review:
         """Whether losses lead to a question."""
         return self.may_ask and not self.dry_run and is_at_terminal()
 
-    def show(self, plan: Plan) -> None:
+    def show(self, plan: Plan, *, with_obstacles: bool = True) -> None:
         """Print a plan."""
-        if text := json.dumps(plan_json(plan), indent=2) if self.output == "json" else plan_text(plan, line_width()):
+        if self.output == "json":
+            self.write(json.dumps(plan_json(plan), indent=2))
+        elif text := plan_text(plan, line_width(), with_obstacles=with_obstacles):
             self.write(text)
 
     def report(self, text: str) -> None:
@@ -44,11 +46,18 @@ class Review:
         else:
             self.write(text)
 
-    def accepts(self, plan: Plan) -> bool:
+    def accepts(self, plan: Plan, outcome: str = "nothing was changed") -> bool:
         """Print a plan, and return whether to carry it out. Raises MooringsError if it is refused or declined."""
-        self.show(plan)
-        self.require_consent(plan)
+        self.show(plan, with_obstacles=not self._writes_to_stderr)  # the error repeats them
+        self.require_consent(plan, outcome)
         return not self.dry_run
+
+    @property
+    def _writes_to_stderr(self) -> bool:
+        try:
+            return self.write is say or os.path.sameopenfile(sys.stdout.fileno(), sys.stderr.fileno())
+        except (AttributeError, OSError, ValueError):  # a stream is closed, or is not a file
+            return False
 
     def require_consent(self, plan: Plan, outcome: str = "nothing was changed") -> None:
         """Raise MooringsError if a plan is refused, or the user declines its losses."""

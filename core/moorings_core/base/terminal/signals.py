@@ -11,7 +11,19 @@ from contextlib import contextmanager, redirect_stderr, suppress
 from types import FrameType
 from typing import NoReturn
 
+from moorings_core.base import programs
 from moorings_core.base.polling import poll
+
+LIKE_ENV = """import os, signal, sys
+for number in {numbers}:
+    signal.signal(number, signal.SIG_DFL)
+try:
+    os.execvp(sys.argv[1], sys.argv[1:])
+except OSError as error:
+    print(sys.argv[1], error.strerror, sep=": ", file=sys.stderr)
+    sys.exit(127 if isinstance(error, FileNotFoundError) else 126)
+"""
+"""Does what `env --default-signal` does, with the same exit codes"""
 
 
 @contextmanager
@@ -103,4 +115,7 @@ def become_inside(entry: Sequence[str], command: Sequence[str]) -> NoReturn:
     keys = [number for number in (signal.SIGINT, signal.SIGQUIT) if signal.getsignal(number) != signal.SIG_IGN]
     for number in keys:
         signal.signal(number, signal.SIG_IGN)
-    become([*entry, "env", *(f"--default-signal={number.name.removeprefix('SIG')}" for number in keys), "--", *command])
+    env = ["env", *(f"--default-signal={number.name.removeprefix('SIG')}" for number in keys), "--"]
+    if programs.run([*env, "true"], timeout=programs.GENEROUS_SECONDS, check=False).returncode:  # BusyBox's, or an early one of uutils
+        env = [sys.executable, "-I", "-S", "-c", LIKE_ENV.format(numbers=list(map(int, (*keys, signal.SIGPIPE, signal.SIGXFSZ))))]
+    become([*entry, *env, *command])

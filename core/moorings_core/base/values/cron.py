@@ -1,11 +1,14 @@
 """Cron expressions: five fields, or @hourly and its like. Source: robfig/cron's standard parser, whose messages these are."""
 
 import re
+from calendar import monthrange
 from dataclasses import dataclass
+from zoneinfo import ZoneInfo
 
 from .durations import seconds_of
 
 FIELDS = (("minute", 0, 59), ("hour", 0, 23), ("day of month", 1, 31), ("month", 1, 12), ("day of week", 0, 6))
+LEAP_YEAR = 2000
 MONTHS = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
 DAYS = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
 EVERY = re.compile(r"@every (\d+(\.\d+)?(h|m|s|ms|us|ns))+")
@@ -56,6 +59,19 @@ def parse(text: str) -> Expression:
         for word, field in zip(words, FIELDS, strict=True)
     )
     return Expression(minutes, hours, days, months, weekdays, either_day=not (_is_any(words[2]) or _is_any(words[4])))
+
+
+def problem(text: str, time_zone: str = "") -> str:
+    """Return what is wrong with a schedule or its time zone, or ""."""
+    try:
+        zone, expression = split_zone(text.strip())
+        times = parse(expression)
+        ZoneInfo(zone or time_zone or "UTC")
+    except (ValueError, KeyError, OSError) as error:
+        return f"the schedule {text!r} or its time zone is not valid: {error}"
+    if not times.every and not times.either_day and all(min(times.days) > monthrange(LEAP_YEAR, month)[1] for month in times.months):
+        return f"the schedule {text!r} is not valid: none of its months has such a day, so it would never run"
+    return ""
 
 
 def _is_any(text: str) -> bool:

@@ -1,7 +1,8 @@
 """nf_tables: constant rules as text through libnftables, everything that changes often as raw nfnetlink batches.
 
 `connection` commits a `batch` and dumps the ruleset, in the format of `wire`. `monitor` reports foreign changes, `element_diff` compares
-two states, and `libnftables` binds the library. No table, chain or rule of any component belongs here: callers bring them.
+two states, `libnftables` binds the library, and `modules` names what a kernel lacks. No table, chain or rule of any component belongs
+here: callers bring them.
 Data: text or packed keys in, transactions out; dumps and notifications back.
 """
 

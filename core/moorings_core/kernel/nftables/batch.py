@@ -5,9 +5,10 @@ from __future__ import annotations
 import struct
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
+from errno import ENOENT
 from typing import Literal
 
-from . import wire
+from . import modules, wire
 from .wire import ElementError, attribute, message, nested, number, text
 
 MAX_BYTES = 60_000
@@ -150,6 +151,8 @@ class Batch:
         if not 1 <= index <= len(self._operations):
             return ElementError("transaction", b"", errno, words)
         operation = self._operations[index - 1]
+        if errno == ENOENT and operation.label.startswith("add rule"):
+            words = f"{words} {modules.guess(operation.build(0, 0))}".strip()
         at = len(operation.build(0, 0)) - sum(operation.sizes)
         for key, size in zip(operation.keys, operation.sizes, strict=True):
             at += size

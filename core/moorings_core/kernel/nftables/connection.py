@@ -159,8 +159,12 @@ class Connection:
 
     def current_keys(self, spec: SetSpec) -> list[bytes]:
         """Return the keys of a set that rules keep changing, in one pass. Raises OSError ENOENT."""
+        return list(self.current_elements(spec))
+
+    def current_elements(self, spec: SetSpec) -> dict[bytes, bytes]:
+        """Return key -> data of a map that rules keep changing, in one pass. Raises OSError ENOENT."""
         answers = self._ask(wire.GETSETELEM, wire.F_DUMP, spec.family, text(1, spec.table) + text(2, spec.name))
-        return [key for answer in answers for key, _ in wire.elements(answer.body)]
+        return {key: data for answer in answers for key, data in wire.elements(answer.body)}
 
     def tables(self, family: int) -> set[str]:
         """Return the names of the tables of a family."""

@@ -2,13 +2,19 @@
 
 import asyncio
 import ctypes
+import re
 import threading
 from contextlib import closing
 from functools import cache
 
+from moorings_core.kernel.anonymous_files import anonymous_file
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.errors import MooringsError
 
+from . import modules
+
+UNSUPPORTED = re.compile(r"Could not process rule: (No such file or directory|Operation not supported)|Chain of type \S+ is not supported")
+REFUSED_LINE = re.compile(r":(?P<line>\d+):[\d-]+: Error: (?P<reason>.*)")
 _global_state = threading.Lock()
 """All contexts share the parser's state and a cache of links, which freeing any context frees too: one call at a time.
 
@@ -84,8 +90,31 @@ def _run(context: int, text: str) -> str:
         output = library.nft_ctx_get_output_buffer(context) or b""
         error = library.nft_ctx_get_error_buffer(context) or b""
     if failed:
-        raise NftablesError(error.decode(errors="replace").strip() or "libnftables failed without an error message")
+        message = error.decode(errors="replace").strip() or "libnftables failed without an error message"
+        raise NftablesError(_explained(text, message) if UNSUPPORTED.search(message) else message)
     return str(output.decode(errors="replace"))
+
+
+def _explained(text: str, message: str) -> str:
+    """Return the first rule that the kernel has refused, and the module that it lacks; the message itself if it lacks none."""
+    refused = REFUSED_LINE.search(_dry_run(text))
+    if refused is None:
+        return message
+    rule = text.splitlines()[int(refused["line"]) - 1].strip()
+    missing = next((probe.module for probe in modules.probes_for(rule) if UNSUPPORTED.search(_dry_run(probe.text))), "")
+    return f"`{rule}`: {refused['reason']}; {modules.advice(missing)}" if missing else message
+
+
+def _dry_run(text: str) -> str:
+    """Return the errors of commands, which take no effect. They are read from a file: for a buffer, nft 1.0 quotes the wrong line."""
+    library = _library()
+    context = _open()
+    with anonymous_file("rules", text.encode()) as path, _global_state:
+        library.nft_ctx_set_dry_run(context, True)
+        library.nft_run_cmd_from_filename(context, path.encode())
+        errors = library.nft_ctx_get_error_buffer(context) or b""
+        library.nft_ctx_free(context)
+    return str(errors.decode(errors="replace"))
 
 
 @cache
@@ -97,6 +126,8 @@ def _library() -> ctypes.CDLL:
     library.nft_ctx_new.restype, library.nft_ctx_new.argtypes = ctypes.c_void_p, [ctypes.c_uint32]
     library.nft_run_cmd_from_buffer.restype = ctypes.c_int
     library.nft_run_cmd_from_buffer.argtypes = [ctypes.c_void_p, ctypes.c_char_p]
+    library.nft_run_cmd_from_filename.argtypes = [ctypes.c_void_p, ctypes.c_char_p]
+    library.nft_ctx_set_dry_run.argtypes = [ctypes.c_void_p, ctypes.c_bool]
     library.nft_ctx_free.restype = None
     for name in ("nft_ctx_buffer_output", "nft_ctx_buffer_error", "nft_ctx_free"):
         getattr(library, name).argtypes = [ctypes.c_void_p]

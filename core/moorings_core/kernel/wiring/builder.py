@@ -74,7 +74,7 @@ def _create_namespace(namespace: Namespace) -> None:
         except OSError as error:
             if error.errno not in (errno.ENOENT, errno.EINVAL):
                 raise
-    netns.attach(namespace.name, "self")
+    netns.attach(_path(namespace.name), "self")  # a bare name would go below /var/run, which a minimal system may not link to /run
 
 
 @asynccontextmanager

@@ -54,7 +54,17 @@ class Authenticator:
         except TokenRejected:
             raise Unauthorized("Unauthorized") from None
         request.user = user.name
+        if context is not None:
+            context.token = token
         return user
+
+    def is_revocable(self, token: str) -> bool:
+        """Whether an accepted token is one that the cluster has issued, and can take back."""
+        return bool(token) and token not in self._static and not any(issuer.has_issued(token) for issuer in self._issuers)
+
+    def is_still_valid(self, token: str) -> bool:
+        """Whether a revocable token would be accepted again."""
+        return self._accounts.is_valid(token) or bootstrap_tokens.check(self._cache, token) is not None
 
     def cached_user(self, request: Request) -> User | None:
         """Return the user if a certificate or a token that was verified before identifies it; None: call `user`."""

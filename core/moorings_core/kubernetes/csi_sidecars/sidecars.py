@@ -13,7 +13,7 @@ All share one list and one watch of each kind. What is rare (attachments, snapsh
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Coroutine
 from importlib import import_module
 from typing import TYPE_CHECKING
 
@@ -46,9 +46,10 @@ class Sidecars:
     """Runs them all on one set of informers."""
 
     def __init__(
-        self, client: Client, plugins: PluginWatcher, reach: DriverAssignment, mounted: CsiMounter, node: str, events: EventRecorder
+        self, client: Client, plugins: PluginWatcher, reach: DriverAssignment, mounted: CsiMounter | None, node: str, events: EventRecorder
     ) -> None:
-        self._plugins, self._assignment, self._mounted = plugins, reach, mounted
+        """mounted None: beside another kubelet, which looks after what is mounted."""
+        self._plugins, self._assignment = plugins, reach
         self._provisioner = Provisioner(client, reach, DataSources(client), node, events)
         self._reclaimer = Reclaimer(client, reach, self._provisioner.volumes, events)
         self._recorder = ClaimRecorder(client, reach, self._provisioner.claims, self._provisioner.volumes)
@@ -58,10 +59,16 @@ class Sidecars:
         self._modifier = Modifier(client, reach, events)
         self._capacities = CapacityController(client, reach, plugins, node)
         self._orphans = OrphanedVolumes(reach, plugins, self._provisioner.volumes)
-        self._limits = VolumeLimits(reach.csi_drivers, plugins)
-        self._stats = VolumeStats(mounted, self._provisioner.volumes, events)
-        self._dead_volumes = DeadVolumes(client, mounted, node, events)
-        mounted.on_mounted.append(lambda claim: self._stats.ask_soon())
+        self._of_kubelet: list[Callable[[], Coroutine[None, None, None]]] = []
+        if mounted is not None:
+            stats = VolumeStats(mounted, self._provisioner.volumes, events)
+            mounted.on_mounted.append(lambda claim: stats.ask_soon())
+            self._of_kubelet = [
+                stats.run,
+                DeadVolumes(client, mounted, node, events).run,
+                mounted.run,
+                VolumeLimits(reach.csi_drivers, plugins).run,
+            ]
         self._snapshots = OnDemandSnapshotters(client, reach, self._provisioner.claims, self._provisioner.volumes, events)
 
     async def run(self) -> None:
@@ -87,10 +94,8 @@ class Sidecars:
                 tasks.create_task(work.run())
             tasks.create_task(self._capacities.run())
             tasks.create_task(self._orphans.run())
-            tasks.create_task(self._stats.run())
-            tasks.create_task(self._dead_volumes.run())
-            tasks.create_task(self._mounted.run())
-            tasks.create_task(self._limits.run())
+            for run in self._of_kubelet:
+                tasks.create_task(run())
             tasks.create_task(self._once(self._is_attached, self._attach))
             tasks.create_task(self._once(lambda driver: "CREATE_DELETE_SNAPSHOT" in driver.controller, self._snapshots.run_single))
             tasks.create_task(

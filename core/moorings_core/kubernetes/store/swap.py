@@ -60,6 +60,10 @@ class SwappableStore:
         self.acknowledged = 0
         """The newest revision given to a writer here"""
         self._handed_over = 0
+        self._leaving: Store | None = None
+        """The store whose revisions end at `_handed_over`"""
+        self._shown = 0
+        """The newest revision given to a reader here"""
         self._watches: dict[object, tuple[str, int]] = {}
         self._moved = asyncio.Condition()
         self._exchanging = False
@@ -82,7 +86,7 @@ class SwappableStore:
     @property
     def revision(self) -> int:
         """The newest committed revision known here."""
-        return self._current.revision
+        return self._to_show(self._current, self._current.revision)
 
     @property
     def problem(self) -> str:
@@ -95,7 +99,11 @@ class SwappableStore:
 
     async def latest(self) -> int:
         """Return a revision that contains every write acknowledged before."""
-        return await self._ask(lambda store: store.latest())
+
+        async def question(store: Store) -> int:
+            return self._to_show(store, await store.latest())
+
+        return await self._ask(question)
 
     async def get(self, key: str) -> Record | None:
         """Return a record, or None."""
@@ -103,7 +111,22 @@ class SwappableStore:
 
     async def list(self, prefix: str, *, at: int = 0, limit: int = 0, after: str = "") -> Page:
         """Return records in key order."""
-        return await self._ask(lambda store: store.list(prefix, at=at, limit=limit, after=after))
+
+        async def question(store: Store) -> Page:
+            page = await store.list(prefix, at=at, limit=limit, after=after)
+            return page._replace(revision=self._to_show(store, page.revision))
+
+        return await self._ask(question)
+
+    def _to_show(self, store: Store, revision: int) -> int:
+        """The revisions of an etcd grow with any write to it, including those of a copy under another prefix.
+
+        A reader that saw one beyond the hand-over would skip the first changes in the new store.
+        """
+        if store is self._leaving:
+            return min(revision, self._handed_over)
+        self._shown = max(self._shown, revision)
+        return revision
 
     async def _ask(self, question: Callable[[Store], Awaitable[Answer]]) -> Answer:
         """Ask the current store; when it was swapped meanwhile and closed, the next one answers."""
@@ -139,9 +162,12 @@ class SwappableStore:
                 store = self._current
                 async with aclosing(store.watch(prefix, after)) as batches:
                     async for batch in batches:
-                        after = batch[-1].revision
-                        await self._reached(me, prefix, after)
-                        yield batch
+                        end = self._to_show(store, batch[-1].revision)
+                        is_whole = end == batch[-1].revision
+                        if is_whole or end > after:
+                            after = end
+                            await self._reached(me, prefix, after)
+                            yield batch if is_whole else _up_to(batch, end)
                 if store is self._current:
                     return
                 after = max(after, self._handed_over)
@@ -175,6 +201,8 @@ class SwappableStore:
         try:
             await self._copy_and_switch(target, chosen)
         except BaseException:
+            if self._leaving is self._current:
+                self._leaving = None
             await close_unused(target)
             raise
         finally:
@@ -197,11 +225,12 @@ class SwappableStore:
             async with asyncio.timeout(HANDOVER_SECONDS):
                 await self._idle.wait()
                 copied = await tail.reach(self.acknowledged)
-                await target.continue_from(max(copied, old.revision))
+                self._handed_over = max(copied, old.revision, self._shown)
+                self._leaving = old
+                await target.continue_from(self._handed_over)
                 source, copy = await asyncio.gather(old.list(""), target.list(""))
                 require_equal(source.records, copy.records, "the new store")
             cancelled = await _to_its_end(chosen)
-            self._handed_over = max(copied, old.revision)
         self._current = target
         if cancelled:
             raise asyncio.CancelledError
@@ -238,6 +267,12 @@ class SwappableStore:
         if self._exchanging:
             async with self._moved:
                 self._moved.notify_all()
+
+
+def _up_to(batch: Sequence[StoreEvent], end: int) -> list[StoreEvent]:
+    """Cut a batch off at the hand-over, beyond which it has only reports of progress."""
+    events = [event for event in batch if event.revision <= end]
+    return events if events and events[-1].revision == end else [*events, StoreEvent("", None, end)]
 
 
 async def _to_its_end(chosen: Callable[[], Awaitable[None]]) -> bool:

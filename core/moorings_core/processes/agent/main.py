@@ -29,6 +29,7 @@ from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.client.server_failover import ServerFailover
 from moorings_core.clusters.keys.certificate_rotation import BY_HAND, CertificateRotation, agent_context
 from moorings_core.clusters.keys.node_ca_rotation import CaRotation
+from moorings_core.clusters.recovery.last_known import keep_last_known
 from moorings_core.clusters.restarts.node import AgentRestarts
 from moorings_core.clusters.restarts.reexec import RestartDue
 from moorings_core.config import cluster_map, load_text
@@ -47,6 +48,7 @@ from moorings_core.kubernetes.kubelet.csi.csi_driver_lister import CsiDriverList
 from moorings_core.kubernetes.kubelet.csi.driver_registration import PluginWatcher
 from moorings_core.kubernetes.kubelet.csi.node_stage_publish import CsiMounter
 from moorings_core.kubernetes.kubelet.dns_config import ClusterDns
+from moorings_core.kubernetes.kubelet.eviction.thresholds import Observation
 from moorings_core.kubernetes.kubelet.image_manager import ImageManager
 from moorings_core.kubernetes.kubelet.image_pull_secrets import PullSecrets
 from moorings_core.kubernetes.kubelet.node_shutdown import NodeShutdown
@@ -250,6 +252,7 @@ class Agent:
         self._assignment.own_sidecars.listen(self._pods.pods)
         self._cgroups = cgroups = driver(options.cgroup, systemd=features.systemd_cgroups)
         self._status = NodeStatus(client, self._facts, runtime, config.timing, self._problem, self._events)
+        self._settings = settings
         self._housekeeping = housekeeping(runtime, self._pods, self._status, cgroups, settings, self._events)
         self._shutdown = NodeShutdown(runtime, self._pods, self._status, config.kubelet)
 
@@ -262,12 +265,17 @@ class Agent:
         rotation = CertificateRotation(name, self._options.credentials, self._client, server.http, self._events)
         await server.http.start(None, PORT, agent_context(self._options.credentials))
         keys = {"certificate rotation": rotation.run, "CA rotation": CaRotation(name, self._client, rotation).run}
-        restarts = AgentRestarts(self._client, name, self._config, self._status.pressure)
+        restarts = AgentRestarts(self._client, name, self._config, self._status.pressure, self._eviction_signals)
         nat = NatTraversal(self._client, name, self._options.addresses)
         serving = self._serve({**keys, "shutdown": self._shutdown.run, "restarts": restarts.run, "NAT traversal": nat.run})
         await until(self._shutdown.done, until(restarts.due, serving))
         if not self._shutdown.done.is_set():
             raise RestartDue
+
+    async def _eviction_signals(self) -> dict[str, Observation]:
+        from moorings_core.kubernetes.kubelet.eviction.signals import Signals
+
+        return await Signals(self._runtime, self._settings, self._cgroups).observe()
 
     def _cadvisor(self) -> CadvisorMetrics:
         from moorings_core.kubernetes.kubelet.cadvisor_metrics import CadvisorMetrics
@@ -290,6 +298,7 @@ class Agent:
             "plugins": self._plugins.run,
             "devices": self._pods.devices.run,
             "volumes": sidecars.run,
+            "last known": partial(keep_last_known, self._client, self._options.root),
         }
         context = self._context
         found["proxy"] = ProxySwap(context).run

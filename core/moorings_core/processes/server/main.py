@@ -222,6 +222,8 @@ async def serve(
     if schedule:
         server.register_metrics(schedule)
         background["backups"] = partial(schedule.run, events, own_lease.reference)
+    if config.server.cluster_backups.to:
+        background |= _cluster_backups(server, config, text, paths, advertise, election)
     background["health"] = _export_health(server, advertise, certificates, schedule)
     restart_due = asyncio.Event()
     if settings is not None:
@@ -229,6 +231,20 @@ async def serve(
         background["restarts"] = restarts.run
         restart_due = restarts.due
     await _run_until_stopped(server, background, restart_due, stop)
+
+
+def _cluster_backups(
+    server: ApiServer, config: ClusterConfig, text: str, paths: Paths, advertise: str, election: ComponentElection
+) -> dict[str, Run]:
+    from moorings_core.clusters.recovery.schedule import run_relay, run_schedule
+
+    client = server.client("system:apiserver")
+    backups = partial(run_schedule, client, config.server.cluster_backups, text, paths.data)
+    tasks = {"cluster backups": election.of(client, "moorings-cluster-backups", backups)}
+    if config.server.cluster_backups.server_identity:
+        relay = partial(run_relay, text, paths.data, advertise)
+        tasks["backup relay"] = election.of(client, "moorings-backup-relay", relay)
+    return tasks
 
 
 def _export_health(server: ApiServer, address: str, certificates: ServerCertificates, schedule: BackupSchedule | None) -> Run:

@@ -25,11 +25,14 @@ from .values import SWITCHES, store_first
 LEASE = "moorings-swap-controller"
 
 
-class _Refusal(Steps):
+class Refusal(Steps):
+    """The steps of a port that can't be swapped here."""
+
     def __init__(self, reason: str) -> None:
         self._reason = reason
 
     async def check(self, run: SwapRun) -> None:
+        """Raise SwapFailed."""
         raise SwapFailed(self._reason)
 
 
@@ -39,16 +42,16 @@ class _WithoutPods(AnyNetworkSteps):
     def between(self, source: Choice, target: Choice) -> Steps:
         steps = super().between(source, target)
         if isinstance(steps, HandoverSteps | ChainSteps):
-            return _Refusal("this swap evicts or creates pods: set the chart's value controller.migration to true first")
+            return Refusal("this swap evicts or creates pods: set the chart's value controller.migration to true first")
         return steps
 
 
 def port_steps(ports: Collection[str], *, migration: bool) -> dict[str, Steps]:
     """Return the steps of every port; only those of `ports` do anything."""
-    steps: dict[str, Steps] = {port: _Refusal(f"the chart swaps only the network and the proxy, not {port}") for port in PORTS}
+    steps: dict[str, Steps] = {port: Refusal(f"the chart swaps only the network and the proxy, not {port}") for port in PORTS}
     own = {"network": AnyNetworkSteps() if migration else _WithoutPods(), "services": ServicesSteps()}
     for port, switch in SWITCHES.items():
-        steps[port] = own[port] if port in ports else _Refusal(f"the chart is installed without {switch}.enabled")
+        steps[port] = own[port] if port in ports else Refusal(f"the chart is installed without {switch}.enabled")
     return steps
 
 

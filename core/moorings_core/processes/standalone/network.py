@@ -10,6 +10,7 @@ from moorings_core.client.resources import NODES
 from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.config import backends
 from moorings_core.config.parameters import is_routed_outside
+from moorings_core.kubernetes.cri import cni_cache
 from moorings_core.network.announcements import view_of
 from moorings_core.ports.network import NetworkError
 from moorings_core.ports.node import NodeContext
@@ -22,6 +23,7 @@ from moorings_core.swaps.network.handover_node import MARKER, NodeNetwork
 from .network_condition import keep_available
 
 log = get_logger(__name__)
+CACHE_SECONDS = 10.0
 GRACE_SECONDS = 30.0
 """Upstream's default for pods"""
 Hold = Callable[[], AbstractAsyncContextManager[None]]
@@ -59,6 +61,7 @@ class KubeletNetwork:
         """Follow the cluster's choice until cancelled. Raises what the backend raises."""
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(self._nodes.run())
+            tasks.create_task(_repair_cni_cache())
             tasks.create_task(keep_available(self._context, self._is_responsible))
             await NodeNetwork(self._context, None, self._unwired_pods).run()
 
@@ -94,6 +97,13 @@ class KubeletNetwork:
 def forget_foreign_plugin(context: NodeContext) -> None:
     """Delete the note that a foreign plugin wires the node's pods."""
     (context.root / MARKER).unlink(missing_ok=True)
+
+
+async def _repair_cni_cache() -> None:
+    while True:
+        for file in await asyncio.to_thread(cni_cache.remove_all_damaged):
+            log.warning("removed a damaged CNI result, with which the runtime can't stop its sandbox", file=str(file))
+        await asyncio.sleep(CACHE_SECONDS)
 
 
 async def _stop(runtime: Runtime, sandbox: str) -> None:

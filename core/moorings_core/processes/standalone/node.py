@@ -75,6 +75,7 @@ class Host:
     run: Path
     cgroup: str = ""
     cni: CniDirectories | None = None
+    kubelet: Path | None = None
 
 
 class StandaloneNode:
@@ -138,7 +139,7 @@ class StandaloneNode:
             return
         config = config_of(insert_passwords(text, await read_passwords(self._client)))
         host = self._host
-        context = NodeContext(host.name, addresses, self._client, config, host.root, host.run, host.cgroup, host.cni)
+        context = NodeContext(host.name, addresses, self._client, config, host.root, host.run, host.cgroup, host.cni, host.kubelet)
         if UNINSTALLING in annotations_of(config_map):
             await self._uninstall(context)
             return

@@ -118,6 +118,19 @@ class ServiceAccountTokens:
         self._count(verified, context)
         return user, fitting
 
+    def is_valid(self, token: str) -> bool:
+        """Whether the API would accept a token as a service account's. This does not count as a use."""
+        try:
+            verified = self._verified(token)
+            if verified is None:
+                return False
+            if verified.is_legacy:
+                return not labels_of(self._legacy_secret(token, verified.claims)).get(INVALID_SINCE)
+            self._bound(verified, self.audiences)
+        except TokenRejected:
+            return False
+        return True
+
     def cached_user(self, token: str) -> User | None:
         """Return the user of a token that was verified before and needs no warning; None: call `check`."""
         verified = self._kept.get(token)
@@ -165,10 +178,9 @@ class ServiceAccountTokens:
             raise TokenRejected(f"token audiences {_go(self.audiences)} is invalid for the target audiences {_go(audiences)}")
         return fitting
 
-    def _legacy(self, token: str, claims: Mapping[str, Any], context: Context) -> User:
-        """Return the user of a legacy token, whose Secret has to exist and contain it. Raises TokenRejected."""
-        fields = ("namespace", "secret.name", "service-account.name", "service-account.uid")
-        namespace, name, account, uid = (str(claims.get(f"{LEGACY_CLAIM}{field}") or "") for field in fields)
+    def _legacy_secret(self, token: str, claims: Mapping[str, Any]) -> Object:
+        """Return the Secret of a legacy token, which has to exist and contain it. Raises TokenRejected."""
+        namespace, name, account, uid = _legacy_claims(claims)
         if claims.get("sub") != f"{ACCOUNT}{namespace}:{account}":
             raise TokenRejected("sub claim is invalid")
         stored = self._cache.collection("", "secrets").get(Key(namespace, name))
@@ -179,6 +191,12 @@ class ServiceAccountTokens:
         if not hmac.compare_digest(kept.encode(), base64.b64encode(token.encode())):
             raise TokenRejected("Token does not match server's copy")
         self._check_account(namespace, {"name": account, "uid": uid})
+        return secret
+
+    def _legacy(self, token: str, claims: Mapping[str, Any], context: Context) -> User:
+        """Return the user of a legacy token. Raises TokenRejected."""
+        namespace, name, account, uid = _legacy_claims(claims)
+        secret = self._legacy_secret(token, claims)
         self.on_legacy_token_use(secret)
         if labels_of(secret).get(INVALID_SINCE):
             context.annotate(f"{AUDIT}legacy-token-invalidated", f"{name}/{namespace}")
@@ -242,6 +260,11 @@ class ServiceAccountTokens:
 def account_user(namespace: str, name: str) -> tuple[str, tuple[str, ...]]:
     """Return the user name and the groups of a service account, without system:authenticated."""
     return f"{ACCOUNT}{namespace}:{name}", ("system:serviceaccounts", f"system:serviceaccounts:{namespace}")
+
+
+def _legacy_claims(claims: Mapping[str, Any]) -> list[str]:
+    fields = ("namespace", "secret.name", "service-account.name", "service-account.uid")
+    return [str(claims.get(f"{LEGACY_CLAIM}{field}") or "") for field in fields]
 
 
 def _user(namespace: str, bound: Object, jti: str | None) -> User:

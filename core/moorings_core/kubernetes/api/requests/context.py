@@ -67,6 +67,8 @@ class Context:
     """Whether a new object is validated: not the server's own CustomResourceDefinitions, which are constants"""
     uid: str = ""
     """Of the object that is created, if the server itself chooses it; never from a request"""
+    token: str = field(default="", repr=False)
+    """The bearer token that has authenticated the request"""
 
     def annotate(self, key: str, value: str) -> None:
         """Add an audit annotation; the first value of a key stays."""

@@ -37,7 +37,7 @@ from moorings_core.kubernetes.api.reading.reads import Listing, ListOptions, sel
 from moorings_core.kubernetes.api.reading.watches import Watcher, WatchOptions
 from moorings_core.kubernetes.api.requests import deadlines, status_errors
 from moorings_core.kubernetes.api.requests.connect_options import connect_options
-from moorings_core.kubernetes.api.requests.context import Context, User
+from moorings_core.kubernetes.api.requests.context import MASTERS, Context, User
 from moorings_core.kubernetes.api.requests.list_options import INITIAL, LIST_OPTIONS, list_errors, watch_errors
 from moorings_core.kubernetes.api.requests.request_info import RequestInfo, find, parse, verb
 from moorings_core.kubernetes.api.resource_metrics.endpoint import ResourceMetrics
@@ -64,6 +64,7 @@ from moorings_core.ports.sites import TUNNELS
 from .component_statuses import ComponentStatuses
 from .connect import STREAMS, ConnectHandler
 from .network_flows import NetworkFlows
+from .open_streams import OpenStreams
 from .reviews import Reviews
 from .watch_stream import WatchStream
 
@@ -108,6 +109,7 @@ class Handler:
         self._reverse_tunnels = ReverseTunnels(core.cache, relay)
         relay.reverse_dial = self._reverse_tunnels.dial
         self._network_flows = NetworkFlows(core.cache, relay)
+        self._open_streams = OpenStreams(core.cache)
 
     async def __call__(self, request: Request) -> Response:
         """Answer a request."""
@@ -119,7 +121,7 @@ class Handler:
         try:
             seconds = deadlines.timeout_of(request, action, target.subresource if target else "")
             context.user = await self._authenticator.user(request, context)
-            asked = attributes.attributes_of(context.user, action, target, request)
+            original = asked = attributes.attributes_of(context.user, action, target, request)
             trail = self._audit.begin(request, asked, target) if self._audit is not None else None
             acting = self._impersonation.impersonated_user(asked, request)
             if acting is not None:
@@ -148,6 +150,8 @@ class Handler:
                 elif target.subresource in UPGRADED:
                     self._check_upgrade(asked)
                 response = await deadlines.within(seconds, self._resource(request, target, action, context))
+            if response.stream is not None or response.takeover is not None:
+                self._guard_stream(request, response, original, context.token)
         except Unauthorized as error:
             response = _status(error)
             unknown = attributes.attributes_of(NOBODY, action, target, request)
@@ -169,6 +173,25 @@ class Handler:
             target = None  # names that a client made up would displace real series
         self._metrics.answered(start, action, target, response.status, len(response.body))
         return response
+
+    def _guard_stream(self, request: Request, response: Response, original: Attributes, token: str) -> None:
+        """original: the request's attributes before any impersonation."""
+        revocable = token if self._authenticator.is_revocable(token) else ""
+        if revocable or MASTERS not in original.user.groups:
+            is_allowed = functools.partial(self._is_still_allowed, request, original, revocable)
+            self._open_streams.guard(response, is_allowed, is_watch=original.verb == "watch")
+
+    def _is_still_allowed(self, request: Request, original: Attributes, revocable_token: str) -> bool:
+        if revocable_token and not self._authenticator.is_still_valid(revocable_token):
+            return False
+        try:
+            acting = self._impersonation.impersonated_user(original, request)
+            asked = original if acting is None else replace(original, user=acting)
+            if asked.subresource in UPGRADED and not asked.group:
+                self._check_upgrade(asked)
+        except ApiError:
+            return False
+        return self._is_allowed(asked)
 
     def _is_allowed(self, asked: Attributes) -> bool:
         return self._access.decide(asked).allowed

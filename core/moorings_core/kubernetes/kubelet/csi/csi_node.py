@@ -74,5 +74,15 @@ class CsiNodeWriter:
             return await self._client.get(CSI_NODES, self._node)
 
 
+class KubeletsCsiNode(CsiNodeWriter):
+    """A CSINode whose entries another kubelet writes."""
+
+    async def install(self, driver: str, node_id: str, topology: Mapping[str, str], volume_limit: int) -> None:
+        """Leave it to the kubelet."""
+
+    async def uninstall(self, driver: str) -> None:
+        """Leave it to the kubelet."""
+
+
 def _fixed(entry: Object) -> Object:
     return {field: entry.get(field) or [] for field in ("nodeID", "topologyKeys")}

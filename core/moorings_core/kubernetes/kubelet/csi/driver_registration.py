@@ -21,7 +21,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, MooringsError
 
 from .client import CsiClient, CsiError, is_listening
-from .csi_node import CsiNodeWriter
+from .csi_node import CsiNodeWriter, KubeletsCsiNode
 
 log = get_logger(__name__)
 # How often new sockets are looked for: often until what is there is registered.
@@ -97,10 +97,12 @@ Handler = Callable[[str, Path, Sequence[str]], Plugin]
 class PluginWatcher:
     """Keeps `drivers`, and the entries of CSINode, equal to the sockets in the registration directory on which drivers answer."""
 
-    def __init__(self, client: Client, node: str, directory: Path, polling: float = 1) -> None:
-        """polling: as in `Timing`."""
+    def __init__(self, client: Client, node: str, directory: Path, polling: float = 1, *, beside_kubelet: bool = False) -> None:
+        """polling: as in `Timing`. beside_kubelet: another kubelet registers the drivers, and only moorings' own are followed."""
         self._polling = polling
-        self._info, self._directory = CsiNodeWriter(client, node), directory
+        self._info = KubeletsCsiNode(client, node) if beside_kubelet else CsiNodeWriter(client, node)
+        self._directory = directory
+        self._pattern = "*.csi.moorings.dev-reg.sock" if beside_kubelet else "*.sock"
         self._by_socket: dict[Path, tuple[int, Driver]] = {}
         self.handlers: dict[str, Handler] = {}
         """By the type of plugin"""
@@ -156,7 +158,7 @@ class PluginWatcher:
         changed = self._directory.stat().st_mtime_ns
         if changed == self._seen:
             return
-        present = dict(_sockets(self._directory))
+        present = dict(_sockets(self._directory, self._pattern))
         for path, (inode, _) in list(self._by_socket.items()):
             if present.get(path) != inode:
                 await self._drop(path, may_return=path in present)
@@ -253,9 +255,9 @@ class PluginWatcher:
         await registration.call("NotifyRegistrationStatus", timeout=5, plugin_registered=True)
 
 
-def _sockets(directory: Path) -> Iterator[tuple[Path, int]]:
+def _sockets(directory: Path, pattern: str) -> Iterator[tuple[Path, int]]:
     """Yield the sockets in a directory with their inodes, mixed with their times: a new socket often gets the inode of the one before."""
-    for path in directory.glob("*.sock"):
+    for path in directory.glob(pattern):
         try:
             status = path.stat()
         except FileNotFoundError:

@@ -1,4 +1,4 @@
-"""Volume statistics: kubelet_volume_stats_* metrics of the volumes of this node's pods, and reports of abnormal ones.
+"""Volume statistics: kubelet_volume_stats_* metrics of the volumes of this node's pods, and reports of abnormal and full ones.
 
 All are asked every LOOK_SECONDS; new and abnormal ones sooner. Source: CSI NodeGetVolumeStats, kubelet_volume_stats_*.
 """
@@ -26,6 +26,9 @@ LOOK_SECONDS = 60.0
 SETTLE_SECONDS = 5.0
 
 COMPONENT = "volumes"
+FULL_COMPONENT = "full volumes"
+LEAST_FREE_SHARE = 0.03
+"""Of bytes or inodes. Source: the alert KubePersistentVolumeFillingUp of kubernetes-mixin"""
 PREFIX = "kubelet_volume_stats_"
 NOTHING: Mapping[str, list[Metric]] = MappingProxyType({})
 NAMES = {
@@ -44,6 +47,7 @@ class VolumeStats:
         """By the place where the volume is staged"""
         self._unwell: dict[str, str] = {}
         """The problems of abnormal volumes, by the same place"""
+        self._full: dict[str, str] = {}
 
     def ask_soon(self) -> None:
         """Look again, as something was mounted."""
@@ -56,6 +60,7 @@ class VolumeStats:
                 await self._follow()
             finally:
                 problems.clear(COMPONENT)
+                problems.clear(FULL_COMPONENT)
 
     async def _follow(self) -> None:
         clock = asyncio.get_running_loop().time
@@ -73,6 +78,8 @@ class VolumeStats:
         self._told = {place: known[place] if place in known else await self._ask(published) for place, published in present.items()}
         self._unwell = {place: problem for place, problem in self._unwell.items() if place in present}
         problems.report(COMPONENT, "; ".join(sorted(self._unwell.values())))
+        self._full = {place: problem for place, problem in self._full.items() if problem and place in present}
+        problems.report(FULL_COMPONENT, "; ".join(sorted(self._full.values())))
 
     async def _is_asked_before(self, end: float) -> bool:
         """Wait until something was mounted, or all are to be asked again."""
@@ -103,6 +110,8 @@ class VolumeStats:
             if usage.unit == unit
             for field, name in fields
         ]
+        shortage = shortage_of(answer.usage)
+        self._full[published.staging] = shortage and f"claim {reference['namespace']}/{reference['name']} has {shortage}"
         if answer.HasField("volume_condition"):
             self._judge(published, reference, answer.volume_condition)
             abnormal = float(answer.volume_condition.abnormal)
@@ -121,6 +130,15 @@ class VolumeStats:
         else:
             del self._unwell[published.staging]
             self._events.event(claim, "Normal", "VolumeConditionNormal", condition.message)
+
+
+def shortage_of(usages: Iterable[csi.VolumeUsage]) -> str:
+    """Return what a volume is running out of, or "". The text has no figures, because each change of it is a write to the Node."""
+    for usage in usages:
+        # A block volume has only a total, and btrfs counts no inodes.
+        if usage.used and usage.available < LEAST_FREE_SHARE * (usage.used + usage.available):
+            return f"less than {LEAST_FREE_SHARE:.0%} of its {'inodes' if usage.unit == csi.VolumeUsage.INODES else 'space'} free"
+    return ""
 
 
 def _once_each(published: Iterable[PublishedVolume]) -> dict[str, PublishedVolume]:

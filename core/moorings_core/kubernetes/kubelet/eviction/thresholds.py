@@ -90,3 +90,8 @@ class Pressure(NamedTuple):
     def due(self, now: float) -> Threshold | None:
         """Return the threshold to act on."""
         return next((threshold for threshold, since in self.met.items() if now - since >= (threshold.grace or 0)), None)
+
+
+def met_signals(thresholds: Sequence[Threshold], observations: Mapping[str, Observation]) -> set[str]:
+    """Return the signals that are below one of some thresholds."""
+    return {threshold.signal for threshold in Pressure().after(thresholds, observations, 0).met}
