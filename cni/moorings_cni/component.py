@@ -189,8 +189,16 @@ class CniComponent:
         self._require_chained(target.parameters)
         self._require_tunnel(target)
         mtu = self.pod_mtu(target)
+        if target.mtu and (target.mtu, target.backend) != (source.mtu, source.backend):
+            self._require_room_on_link(target)
         if mtu < IPV6_MINIMUM and any(":" in cidr for cidr in target.pod_cidrs):
             raise NetworkError(f"pods would get an MTU of {mtu}, and IPv6 needs at least {IPV6_MINIMUM}")
+
+    def _require_room_on_link(self, config: NetworkConfig) -> None:
+        """With directRouting there may be no tunnel to any peer, so only the probes of the real swap can tell."""
+        largest = self.pod_mtu(replace(config, mtu=0, swap_to=()))
+        if config.mtu > largest and self._sampled_peers and not config.parameters.get("directRouting"):
+            raise NetworkError(f"network.mtu: the link carries at most {largest} bytes with {config.backend}, not {config.mtu}")
 
     async def configure(self, active: NetworkConfig, standby: Sequence[NetworkConfig]) -> None:
         """Apply parameters and MTU to the node and its running pods. Raises NetworkError, RtnetlinkError, OSError."""

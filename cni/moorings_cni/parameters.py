@@ -68,6 +68,7 @@ PROBE_IMAGE = Parameter(
 )
 EXTERNAL = Declaration((PROBE_IMAGE,), "another CNI plugin, which you install")
 CAPABILITIES = (Capability.NETWORK_POLICIES, Capability.EGRESS_ADDRESSES)
+TRIAL = "moorings_cni.trial:rules"
 COMMON = (
     Parameter(
         "confDir", parameter_types.PATH, "the runtime's directory of CNI configuration", "below the agent's directory", parameter_types.text
@@ -115,6 +116,7 @@ VXLAN = Declaration(
     meaning="tunnels over any network between nodes that passes UDP",
     filters_pods=True,
     capabilities=always(*CAPABILITIES),
+    trial=TRIAL,
 )
 WIREGUARD_GO = Need(
     "wireguard-go",
@@ -134,6 +136,7 @@ WIREGUARD = Declaration(
     meaning="encrypted tunnels over any network between nodes that passes UDP",
     filters_pods=True,
     capabilities=always(*CAPABILITIES, Capability.ENCRYPTION),
+    trial="moorings_cni.trial:encrypted_rules",
     real_root_for="nftables rules that rewrite headers",  # recent kernels refuse them in a user namespace; see `cleartext_guard`
 )
 ROUTED = Declaration(
@@ -150,7 +153,9 @@ ROUTED = Declaration(
     "routes between nodes, without tunnels",
     needs=[BIRD],
     filters_pods=True,
-    capabilities=always(*CAPABILITIES),
+    capabilities=lambda parameters: (*CAPABILITIES, Capability.ROUTES) if parameters.get("bgp") else CAPABILITIES,
+    trial=TRIAL,
+    forecast="moorings_cni.bgp_forecast:forecast",
 )
 UNDERLAY = Declaration(
     (
@@ -163,4 +168,5 @@ UNDERLAY = Declaration(
     routed_outside_if="outside",
     filters_pods=True,
     capabilities=always(*CAPABILITIES),
+    trial=TRIAL,
 )

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from contextlib import AbstractContextManager
 from pathlib import Path
 
-from . import encryption, mkfs
+from . import encryption, mkfs, room
 from .loop_files import LIMITS, READ_AHEAD, LoopFiles
 from .pool import Features, Space, Usage
 from .records import Record, SnapshotRecord, VolumeRecord
@@ -42,7 +42,7 @@ class ImagePool:
 
     def minimum_size(self, fs_type: str, *, block: bool) -> int:
         """Return what mkfs needs."""
-        return MIN_SIZE if block else max(mkfs.MINIMUM[fs_type], MIN_SIZE)
+        return MIN_SIZE if block else max(room.MINIMUM[fs_type], MIN_SIZE)
 
     def create(self, record: VolumeRecord, source: Record | None) -> bool:
         """Make the file, with a file system on it where that is quicker than making it later."""

@@ -9,17 +9,18 @@ from pathlib import Path
 from moorings_core.base import programs
 from moorings_core.base.bounded_cache import BoundedCache
 from moorings_core.kernel import filesystems
+from moorings_core.kernel.ext4 import PORTABLE_FEATURES
 from moorings_core.kernel.open_file_limit import with_initial_limit
 
 from .errors import FailedPrecondition, StorageError
 from .temporary_files import temporary_file
 
+EXT4_OPTIONS = "nodiscard,lazy_itable_init=1,lazy_journal_init=1"
 MKFS = {
-    "ext4": ("mkfs.ext4", "-q", "-F", "-b", "4096", "-m", "0", "-E", "nodiscard,lazy_itable_init=1,lazy_journal_init=1"),
+    "ext4": ("mkfs.ext4", "-q", "-F", "-b", "4096", "-m", "0", "-O", PORTABLE_FEATURES, "-E", EXT4_OPTIONS),
     "xfs": ("mkfs.xfs", "-q", "-f", "-K", "-s", "size=4096"),
     "btrfs": ("mkfs.btrfs", "-q", "-f", "-K"),
 }
-MINIMUM = {"ext4": 4 << 20, "xfs": 300 << 20, "btrfs": 110 << 20}
 TEMPLATED = ("ext4", "xfs")
 """File systems of which many copies with one UUID can be mounted at once (xfs by `nouuid`)."""
 BLANK_CHECK = 1 << 20

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from moorings_core.config import parameter_types
 from moorings_core.config.parameter_types import CLASS_TEXT, shaped
 from moorings_core.ports.parameters import Capability, Check, Declaration, Parameter
 from moorings_core.ports.shapes import Either, Field, Flag, Record
+from moorings_core.ports.volume_traits import NODE, VolumeTraits
 
-from . import encryption
+from . import encryption, room
 from .needs import FILE_SYSTEMS, LOOP, device_needs, is_on
 
 FS_TYPES = ("ext4", "xfs", "btrfs")
@@ -95,6 +97,10 @@ def _hostpath_capabilities(parameters: Mapping[str, Any]) -> set[Capability]:
     if is_on(parameters, "shared"):
         found.add(Capability.SHARED_VOLUMES)
     return found
+
+
+def _hostpath_traits(parameters: Mapping[str, Any]) -> VolumeTraits:
+    return VolumeTraits("" if is_on(parameters, "shared") else NODE, is_open=True)
 
 
 @shaped(Flag(reads_text=True))
@@ -187,6 +193,7 @@ IMAGE = Declaration(
     ),
     "a volume is a file behind a loop device",
     capabilities=_image_capabilities,
+    volume_traits=partial(room.on_device, topology=NODE),
     needs=[LOOP, *device_needs(FS_TYPES)],
     real_root_for="loop devices",
 )
@@ -194,11 +201,15 @@ BTRFS = Declaration(
     (*_file_pool(("btrfs",)), *_pool(_not_shared)),
     "a volume is a btrfs subvolume",
     capabilities=group_capabilities,
+    volume_traits=lambda _parameters: VolumeTraits(NODE, room=room.of_subvolume),
     needs=[FILE_SYSTEMS["btrfs"], replace(LOOP, when=lambda parameters: parameters.get("poolSize"), purpose="a pool in a file")],
     real_root_for="loop devices",
 )
 HOSTPATH = Declaration(
-    _pool(parameter_types.word_flag), meaning="a volume is a directory, whose size is not enforced", capabilities=_hostpath_capabilities
+    _pool(parameter_types.word_flag),
+    meaning="a volume is a directory, whose size is not enforced",
+    capabilities=_hostpath_capabilities,
+    volume_traits=_hostpath_traits,
 )
 EXTERNAL = Declaration(
     (

@@ -5,6 +5,7 @@ processes that are killed when their time is over (`kernel.remote_mounts`).
 """
 
 from collections.abc import Awaitable, Callable
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -29,9 +30,10 @@ Mount = Callable[[csi.NodeStageVolumeRequest], Awaitable[None]]
 
 
 class SharedNode:
-    """Mounts the volumes of a network file system on this node."""
+    """Mounts the volumes of a network file system on this node. limits_inodes: whether its count of free inodes means anything."""
 
-    def __init__(self, node: str, mount: Mount) -> None:
+    def __init__(self, node: str, mount: Mount, *, limits_inodes: bool = True) -> None:
+        self._limits_inodes = limits_inodes
         self._node = node
         self._mount = mount
         self._locks = VolumeLocks()
@@ -85,7 +87,8 @@ class SharedNode:
         except RemoteMountError as error:
             return health.abnormal(f"{mount.source}: {error}")
         healthy = csi.VolumeCondition(abnormal=False, message="healthy")
-        return csi.NodeGetVolumeStatsResponse(usage=target_path.usage_message(usage_from(space)), volume_condition=healthy)
+        usage = usage_from(space) if self._limits_inodes else replace(usage_from(space), inodes=0, inodes_used=0)
+        return csi.NodeGetVolumeStatsResponse(usage=target_path.usage_message(usage), volume_condition=healthy)
 
     async def _stage(self, request: csi.NodeStageVolumeRequest) -> None:
         staging = request.staging_target_path

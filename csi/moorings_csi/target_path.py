@@ -4,6 +4,8 @@ import errno
 import os
 import stat
 from collections.abc import Sequence
+from contextlib import suppress
+from itertools import islice
 from pathlib import Path
 
 from moorings_core.base.protos import csi_pb2 as csi
@@ -16,6 +18,7 @@ from .pool import Pool, Usage
 from .records import VolumeRecord
 
 READERS = (Mode.SINGLE_NODE_READER_ONLY, Mode.MULTI_NODE_READER_ONLY)
+LOST_FOUND = "lost+found"
 UNREADABLE = (errno.EINVAL, errno.EUCLEAN, errno.EBADMSG, errno.EIO)
 
 
@@ -87,6 +90,15 @@ def mount_device(device: Path, target: Path, fs_type: str, options: Sequence[str
             reason = f"{volume} does not mount as {fs_type} with {','.join(options) or 'defaults'} ({os.strerror(error.errno)})"
             raise FailedPrecondition(f"{reason}; it was not touched: check {device} with the file system's own tool") from error
         raise
+    if fs_type == "ext4":
+        _remove_lost_found(target)
+
+
+def _remove_lost_found(root: Path) -> None:
+    """Leave a new volume empty, as programs such as initdb demand. e2fsck creates the directory again when it runs."""
+    with suppress(OSError), os.scandir(root) as entries:  # it stays if it has files, or the mount is read-only
+        if [entry.name for entry in islice(entries, 2)] == [LOST_FOUND]:
+            (root / LOST_FOUND).rmdir()
 
 
 def refuse_second(target: Path, source: Path, staging: Path) -> None:

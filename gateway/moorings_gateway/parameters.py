@@ -134,6 +134,8 @@ HAPROXY = Declaration(
     "Ingress and the Gateway API, served by HAProxy on the nodes",
     capabilities=always(Capability.ROUTES),
     needs=[Need("haproxy", ["haproxy"], ["haproxy"], service="haproxy", in_image=False)],
+    forecast="moorings_gateway.controller.forecast:forecast",
+    node_needs="moorings_gateway.controller.forecast:node_needs",
     lab_defaults={"issuer": "local"},
     server_rules=(
         _rule("", ["secrets", "configmaps", "services"], READ + WRITE),

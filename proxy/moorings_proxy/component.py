@@ -85,7 +85,7 @@ class ProxyComponent:
         self._node_addresses = NodeAddresses()
         self._has_new_addresses = False
         self._nodes.on_change(self._note_addresses)
-        self._cidrs = Informer(context.client, SERVICE_CIDRS)
+        self._cidrs = Informer(context.client, SERVICE_CIDRS, optional=True)  # from Kubernetes 1.33 on
         self._slices.add_index("service", _service_of)
         config = context.config
         self._settings = ProxySettings(config.network.pod_cidrs, config.services.cidrs, context.addresses, cgroup=context.cgroup)

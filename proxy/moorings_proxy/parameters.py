@@ -2,7 +2,7 @@
 
 from moorings_core.config import parameter_types
 from moorings_core.ports.needs import Need
-from moorings_core.ports.parameters import Declaration, Parameter
+from moorings_core.ports.parameters import Capability, Declaration, Parameter, always
 
 
 def _ebpf_problem() -> str:
@@ -28,18 +28,24 @@ SHORT_CUT = Parameter(
 )
 SHARED = (POD_SOCKETS, SHORT_CUT)
 """Every proxy accepts these, because a swap keeps `services.parameters`"""
-NFTABLES = Declaration(SHARED, meaning="nf_tables maps")
+NFTABLES = Declaration(
+    SHARED, meaning="nf_tables maps", capabilities=always(Capability.SESSION_HANDOVER), trial="moorings_proxy.trial:nftables_rules"
+)
 IPVS = Declaration(
     SHARED,
     meaning="the kernel's IP virtual servers",
     needs=[Need("ip_vs", kernel_module="ip_vs")],
+    capabilities=NFTABLES.capabilities,
     real_root_for="IPVS's netlink interface",
+    trial="moorings_proxy.trial:ipvs_rules",
 )
 EBPF = Declaration(
     SHARED,
     meaning="BPF programs connect the node's TCP sockets to endpoints; nf_tables handles all other traffic",
     needs=[Need("ebpf", ["clang"], ["clang"], probe=_ebpf_problem, in_image=False)],
+    capabilities=NFTABLES.capabilities,
     real_root_for="BPF programs",
+    trial=NFTABLES.trial,
 )
 DNS = Declaration(meaning="a DNS server on each node")
 EXTERNAL_PROXY = Declaration(SHARED, meaning="kube-proxy or another proxy that you run")

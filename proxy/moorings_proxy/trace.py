@@ -13,7 +13,7 @@ from moorings_core.client.resources import SERVICE_CIDRS
 from moorings_core.client.tracing.inventory import Inventory, cluster_ips, external_addresses
 from moorings_core.client.tracing.tracers import AddressKind, Frontend, ServiceTracer
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import Forbidden
+from moorings_core.ports.errors import Forbidden, NotFound
 from moorings_core.ports.objects import Key, Object, key_of, labels_of
 from moorings_core.ports.proxy import ProxySettings, ServiceEntry, ServicePort
 
@@ -24,7 +24,7 @@ from .external_ips import ExternalIps
 async def read(client: Client, inventory: Inventory) -> ServiceTracer:
     """Return the tracer. Raises ApiError, OSError."""
     ranges: list[str] = []
-    with suppress(Forbidden):  # the ranges only tell unallocated ClusterIPs from outside hosts
+    with suppress(Forbidden, NotFound):  # the ranges only tell unallocated ClusterIPs from outside hosts
         ranges = [cidr for obj in await all_of(client, SERVICE_CIDRS) for cidr in obj["spec"]["cidrs"]]
     return Services(inventory, ranges)
 

@@ -59,6 +59,11 @@ class Routed:
         """Route single addresses to their nodes, or as the routers of these parameters advertise."""
         await asyncio.to_thread(self._route_probes, own, targets)
 
+    async def require_routers(self, own: Peer) -> None:
+        """Raise NetworkError if this node has routers, and no session with any of them."""
+        if speaker := bgp.config_of(own, self._parameters):
+            await asyncio.to_thread(bgp.advertised, self._bird, speaker, ())
+
     async def accept(self, own: Peer, peers: Sequence[Peer]) -> None:
         """Check that all peers are on the link, and take packets in whose answers may still leave by another device."""
         await asyncio.to_thread(self._accept, own, peers)

@@ -58,6 +58,7 @@ class Options(TypedDict, total=False):
     force: bool
     keepSeconds: int
     readAll: bool
+    growVolumes: bool
     remove: bool
     skipProbes: bool
     skipHealthCheck: bool
@@ -66,6 +67,7 @@ class Options(TypedDict, total=False):
     allowDnsLoss: bool
     allowDataLoss: bool
     allowStranding: bool
+    allowLocalVolumes: bool
 
 
 class Spec(TypedDict, total=False):
@@ -80,6 +82,7 @@ class Spec(TypedDict, total=False):
     dryRun: bool
     timeoutSeconds: float
     options: Options
+    plan: Object
 
 
 class Status(TypedDict, total=False):

@@ -1,33 +1,44 @@
-"""What a swap would take away, from the capabilities that its two backends declare. Only reads, in a server or in a command."""
+"""What a swap would take away: what its target says that it would not serve, and the capabilities that it lacks.
 
-from collections.abc import AsyncIterator, Sequence
+Only reads, in a server or in a command.
+"""
+
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from dataclasses import replace
 from functools import partial
+from pkgutil import resolve_name
 
 from moorings_core.base.component_helpers import egress_addresses
 from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.base.component_helpers.node_removal import Placement
+from moorings_core.base.component_helpers.workload_health import is_expected_to_run
 from moorings_core.client import resources
-from moorings_core.client.cloud_view import ingress_of
+from moorings_core.client.cloud_view import addresses_of, ingress_of
 from moorings_core.client.paging import all_of
-from moorings_core.config.backend_calls import call_backend
-from moorings_core.config.parameters import capabilities, declaration, is_routed_outside
+from moorings_core.config.backend_calls import await_backend, call_backend
+from moorings_core.config.parameters import SECTIONS, capabilities, declaration, is_routed_outside
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.client import Client
+from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.gateway import CONTROLLER
 from moorings_core.ports.losses import Forecast, Loss, LossKind, ObjectName, Waiver
 from moorings_core.ports.objects import Object, Resource, name_of
 from moorings_core.ports.parameters import Capability
 from moorings_core.ports.simulation import REAL_NODES
 
-from .backend_swap import Spec
-from .choice import Choice, config_of
+from .backend_swap import Spec, section_of
+from .choice import Choice, Section, config_of
+from .cloud.address_users import GATEWAY_GROUP, GATEWAYS, with_routes
 from .directives import runs_port
 from .dns.forecast import forecast as dns_forecast
+from .gateway.forecast import ingress_address_loss
+from .outside.entrances import host_ports_of
 from .stored_file import read_file
 
-GATEWAY_GROUP = "gateway.networking.k8s.io"
-GATEWAYS = Resource(GATEWAY_GROUP, "v1", "gateways", "Gateway", True)
+FOREIGN_PROXY = "kube-proxy or its replacement has to run on every node; only the probes of the real swap verify that"
 GATEWAY_CLASSES = Resource(GATEWAY_GROUP, "v1", "gatewayclasses", "GatewayClass", False)
+FUTURE_NODES = ObjectName("Node", "", "future nodes")
+Ask = Callable[[Client, ClusterConfig, ClusterConfig], Awaitable[Forecast]]
 
 
 async def forecast(client: Client, spec: Spec, source: Choice, target: Choice) -> Forecast:
@@ -39,15 +50,32 @@ async def forecast(client: Client, spec: Spec, source: Choice, target: Choice) -
         return await storage_forecast(client, spec, source, target)
     if port == "dns":
         return await dns_forecast(client, source, target)
-    if port == "services" and target.backend in EXTERNAL_NAMES and source.backend not in EXTERNAL_NAMES:
-        return Forecast(notes=["kube-proxy or its replacement has to run on every node; only the probes of the real swap verify that"])
     if port == "store":
         gap = await call_backend(target.backend, partial(_Gap, port, source, target))
         if Capability.DURABILITY in gap.missing and not gap.doubt:
             return Forecast(refusals=[f"the store {target.backend} loses all data when the server stops; choose a durable one"])
     if source == target or port not in LOSSES:
         return Forecast()
-    return Forecast([loss async for loss in LOSSES[port](client, source, target) if loss.objects])
+    own = await _ask_target(client, section_of(spec), source, target)
+    losses = [*own.losses, *[loss async for loss in LOSSES[port](client, source, target) if loss.objects]]
+    is_foreign_proxy = port == "services" and target.backend in EXTERNAL_NAMES and source.backend not in EXTERNAL_NAMES
+    notes = [*own.notes, FOREIGN_PROXY] if is_foreign_proxy else own.notes
+    return Forecast([await _with_routes(client, loss) for loss in losses], own.refusals, notes)
+
+
+async def _ask_target(client: Client, section: Section, source: Choice, target: Choice) -> Forecast:
+    declared = await call_backend(target.backend, partial(declaration, SECTIONS[str(section)], target.backend))
+    if declared is None or not declared.forecast:
+        return Forecast()
+    text = await read_file(client)
+    present = config_of(section.write(text, source))
+    wanted = config_of(section.write(text, target))
+    ask: Ask = await call_backend(target.backend, partial(resolve_name, declared.forecast))
+    return await await_backend(target.backend, ask(client, present, wanted))
+
+
+async def _with_routes(client: Client, loss: Loss) -> Loss:
+    return replace(loss, objects=await with_routes(client, loss.objects)) if loss.kind is LossKind.ADDRESS else loss
 
 
 def drains_nodes(port: str, source: Choice, target: Choice) -> bool:
@@ -68,8 +96,8 @@ class _Gap:
 
 async def _of_network(client: Client, source: Choice, target: Choice) -> AsyncIterator[Loss]:
     gap = await call_backend(target.backend, partial(_Gap, "network", source, target))
-    if Capability.ENCRYPTION in gap.missing:
-        yield Loss(LossKind.ENCRYPTION, "the encryption of pod traffic between", await _nodes(client), gap.doubt)
+    if Capability.ENCRYPTION in gap.missing and len(names := await _nodes(client)) > 1:
+        yield Loss(LossKind.ENCRYPTION, "the encryption of pod traffic between", names, gap.doubt)
     declared = declaration("network", target.backend)
     if Capability.NETWORK_POLICIES in gap.missing and not (declared and declared.filters_pods):
         kinds = (resources.NETWORK_POLICIES, *resources.CLUSTER_NETWORK_POLICIES)
@@ -77,14 +105,31 @@ async def _of_network(client: Client, source: Choice, target: Choice) -> AsyncIt
         yield Loss(LossKind.POLICIES, "the enforcement of the policies", sorted(policies), gap.doubt)
     if Capability.EGRESS_ADDRESSES in gap.missing:
         yield await _egress_loss(client, gap.doubt)
+    if Capability.ROUTES in gap.missing:
+        yield Loss(LossKind.ROUTE, "the routers' routes to the pods of", await _nodes(client), gap.doubt)
     nodes = await all_of(client, resources.NODES)
     absent = [ObjectName.of("Node", node) for node in nodes if runs_port(node, "network") and not is_ready(node)]
     yield Loss(LossKind.ROUTE, "the traffic to the pods of", absent, "a node that is not Ready follows when it returns, without probes")
     if drains_nodes("network", source, target):
-        placement = Placement(nodes, await all_of(client, resources.PODS), ())
+        placement = Placement(nodes, await all_of(client, resources.PODS), (), workloads={"Job": await all_of(client, resources.JOBS)})
         pods = placement.pods_on(name for name, node in placement.nodes.items() if runs_port(node, "network"))
         for loss in placement.restart_losses(pod for pod in pods if not pod["spec"].get("hostNetwork")):
             yield loss
+        if target.backend in EXTERNAL_NAMES:
+            advice = "unless the other CNI plugin provides them, as with portmap"
+            yield Loss(LossKind.ADDRESS, "the host ports of", await _host_ports(client), advice)
+            advice = "unless the other CNI plugin masquerades their traffic, or the network has routes to them"
+            yield Loss(LossKind.ROUTE, "the way out of the cluster for the pods of", await _nodes(client), advice)
+
+
+async def _of_services(client: Client, source: Choice, target: Choice) -> AsyncIterator[Loss]:
+    gap = await call_backend(target.backend, partial(_Gap, "proxy", source, target))
+    hands_over = Capability.SESSION_HANDOVER in (gap.present or ()) and not gap.missing
+    is_same_proxy = source.backend == target.backend or {source.backend, target.backend} <= set(EXTERNAL_NAMES)
+    if not (hands_over or is_same_proxy):
+        sticky = [service for service in await all_of(client, resources.SERVICES) if service["spec"].get("sessionAffinity") == "ClientIP"]
+        names = [ObjectName.of("Service", service) for service in sticky]
+        yield Loss(LossKind.FUNCTION, "the present sessions of", names, "their clients may get another pod once")
 
 
 async def _of_cloud(client: Client, source: Choice, target: Choice) -> AsyncIterator[Loss]:
@@ -94,11 +139,16 @@ async def _of_cloud(client: Client, source: Choice, target: Choice) -> AsyncIter
         services = [_balanced(service, source.backend) for service in await all_of(client, resources.SERVICES) if ingress_of(service)]
         is_final = gap.has_nothing or Capability.LOAD_BALANCERS in gap.missing
         yield Loss(LossKind.ADDRESS, "the addresses of", services, "" if is_final else f"they get new ones from {target.backend}")
-    if Capability.EGRESS_ADDRESSES in gap.missing:
-        yield await _egress_loss(client, "those that a node has by itself stay")
+    declared = declaration("cloud", target.backend)
+    was_asked = source.backend == target.backend and declared is not None and bool(declared.forecast)
+    if Capability.EGRESS_ADDRESSES in gap.missing and not was_asked:
+        yield await _egress_loss(client, "an address that is configured on a node's link keeps working")
     if Capability.ROUTES in gap.missing and is_routed_outside(config_of(await read_file(client)).network):
         advice = "swap to a network that needs no routes first"
-        yield Loss(LossKind.ROUTE, "the routes to the pods of", await _nodes(client), advice, Waiver.ALLOW_STRANDING)
+        if source.backend == target.backend and declared and declared.leaves_routes:
+            yield Loss(LossKind.ROUTE, "the routes to the pods of", [FUTURE_NODES], advice, Waiver.ALLOW_STRANDING)
+        else:
+            yield Loss(LossKind.ROUTE, "the routes to the pods of", await _nodes(client), advice, Waiver.ALLOW_STRANDING)
 
 
 async def _of_gateway(client: Client, source: Choice, target: Choice) -> AsyncIterator[Loss]:
@@ -107,13 +157,20 @@ async def _of_gateway(client: Client, source: Choice, target: Choice) -> AsyncIt
         ingresses = await _served(client, resources.INGRESSES, "ingressClassName", resources.INGRESS_CLASSES, "controller")
         gateways = await _served(client, GATEWAYS, "gatewayClassName", GATEWAY_CLASSES, "controllerName")
         yield Loss(LossKind.ROUTE, "the addresses and routes of", [*ingresses, *gateways], gap.doubt)
+    elif loss := await ingress_address_loss(client, source, target):
+        yield loss
 
 
-LOSSES = {"network": _of_network, "cloud": _of_cloud, "gateway": _of_gateway}
+LOSSES = {"network": _of_network, "services": _of_services, "cloud": _of_cloud, "gateway": _of_gateway}
 
 
 async def _nodes(client: Client) -> list[ObjectName]:
     return [ObjectName.of("Node", node) for node in await all_of(client, resources.NODES, labels=REAL_NODES)]
+
+
+async def _host_ports(client: Client) -> list[ObjectName]:
+    pods = [pod for pod in await all_of(client, resources.PODS) if is_expected_to_run(pod) and host_ports_of(pod)]
+    return [ObjectName.of("Pod", pod, ", ".join(str(port["hostPort"]) for port in host_ports_of(pod))) for pod in pods]
 
 
 async def _egress_loss(client: Client, advice: str) -> Loss:
@@ -125,7 +182,7 @@ async def _egress_loss(client: Client, advice: str) -> Loss:
 
 
 def _balanced(service: Object, cloud: str) -> ObjectName:
-    detail = ", ".join(entry.get("ip") or entry.get("hostname", "") for entry in ingress_of(service))
+    detail = ", ".join(addresses_of(service))
     if balancer_class := service["spec"].get("loadBalancerClass"):
         detail += f", if {cloud} serves its class {balancer_class}"
     return ObjectName.of("Service", service, detail)

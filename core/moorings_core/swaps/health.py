@@ -3,15 +3,16 @@
 import asyncio
 from collections.abc import Sequence
 
+from moorings_core.base.component_helpers.container_restarts import MAX_PROBE_SECONDS
 from moorings_core.base.component_helpers.workload_health import ADDRESS, Baseline
 from moorings_core.base.limits import MAX_HEALTH_READINGS
-from moorings_core.client.health import LEAST_SECONDS, SETTLE_SECONDS, SKIP_ADVICE, Unhealthy, await_health, survey
+from moorings_core.client.health import LEAST_SECONDS, SKIP_ADVICE, Unhealthy, await_health, survey
 from moorings_core.ports.losses import Loss, LossKind, Waiver
 
 from .run import SwapRun
 
 TRAFFIC_PORTS = ("network", "services", "dns")
-"""A fault in these shows only when the pods' readiness probes fail"""
+"""A fault in these shows only when the pods' probes fail"""
 BASELINE = "healthBaseline"
 PROBE_SECONDS = "probeSeconds"
 
@@ -22,7 +23,7 @@ async def record_health(run: SwapRun, losses: Sequence[Loss]) -> None:
         await run.note("the health of the workloads is not checked")
         return
     found = await survey(run.client)
-    released = {name._replace(detail="") for loss in losses if loss.kind is LossKind.ADDRESS for name in loss.objects}
+    released = {name.identity for loss in losses if loss.kind is LossKind.ADDRESS for name in loss.objects}
     baseline = Baseline.of(reading for reading in found.readings if reading.symptom != ADDRESS or reading.name not in released)
     if len(baseline.levels) > MAX_HEALTH_READINGS:
         raise Unhealthy(f"a swap can watch at most {MAX_HEALTH_READINGS} workloads, Services and claims: {SKIP_ADVICE}")
@@ -33,11 +34,11 @@ async def record_health(run: SwapRun, losses: Sequence[Loss]) -> None:
 
 
 async def await_probes(run: SwapRun) -> None:
-    """Give readiness probes the time to fail. The API shows only their verdict, not each success, so there is no condition to await."""
+    """Give probes the time to fail. The API shows only their verdict, not each success, so there is no condition to await."""
     seconds = run.state.get(PROBE_SECONDS, 0)
     if seconds and run.section.port in TRAFFIC_PORTS and run.source != run.target:
         await run.extend(seconds + LEAST_SECONDS)
-        await run.waiting_for(f"the pods' readiness probes, which take {seconds:g} s to show a fault")
+        await run.waiting_for(f"the pods' probes, which take {seconds:g} s to show a fault")
         await asyncio.sleep(seconds)
 
 
@@ -46,5 +47,5 @@ async def confirm_health(run: SwapRun, change: str, seconds: float | None = None
     if BASELINE not in run.state:
         return
     seconds = run.timeout if seconds is None else seconds
-    await run.extend(seconds + SETTLE_SECONDS + 2 * LEAST_SECONDS)
+    await run.extend(seconds + MAX_PROBE_SECONDS + 2 * LEAST_SECONDS)
     await await_health(run.client, Baseline.from_text(run.state[BASELINE]), seconds, change, run.waiting_for, restarts_pods=restarts_pods)

@@ -1,5 +1,6 @@
 """Which nodes have done a stage, kept as Nodes change: a change costs the same in a cluster of any size. Pure."""
 
+from collections import defaultdict
 from collections.abc import Callable, Collection
 from heapq import nsmallest
 
@@ -62,8 +63,11 @@ class NodeBarrier:
 
     @property
     def failures(self) -> str:
-        """The nodes' errors in one line."""
-        return some([f"{name}: {error}" for name, error in self.errors.items()], "; ")
+        """The nodes' errors in one line, each error once."""
+        nodes_by_error = defaultdict(list)
+        for name, error in self.errors.items():
+            nodes_by_error[error].append(name)
+        return some([f"{some(names)}: {error}" for error, names in nodes_by_error.items()], "; ")
 
     def states(self) -> dict[str, str]:
         """Return what the status says of each node."""

@@ -2,12 +2,12 @@
 
 import asyncio
 import json
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import NamedTuple
 
-from moorings_core.base.limits import MAX_LOSS_OBJECTS, MAX_SWAP_CHOICE_BYTES
+from moorings_core.base.limits import MAX_SWAP_CHOICE_BYTES
 from moorings_core.base.log import get_logger
 from moorings_core.base.supervise import in_own_task, until
 from moorings_core.client.cluster_passwords import read_passwords
@@ -27,11 +27,14 @@ from moorings_core.ports.simulation import REAL_NODES
 from . import health, passwords, stored_file
 from .backend_swap import CANCELLED, STEP_FAILED, TIMED_OUT, Phase, Status, SwapFailed, section_of, target_of
 from .choice import SETTINGS, Choice, Section
+from .cloud import announcements
 from .directives import annotation
 from .forecast import forecast
 from .node_loop import cancel_tasks
+from .outside import verification as outside
 from .record import SwapRecord, time_in
 from .run import MAX_NOTES, SwapRun
+from .shown_plan import ShownPlan
 from .steps import CLEANUP_SECONDS, ServerSteps, Steps
 
 log = get_logger(__name__)
@@ -39,6 +42,8 @@ RETRY_SECONDS = 0.2
 MAX_MESSAGE = 4000
 DATA_PORTS = ("storage", "store")
 """These stop if workloads are unhealthy. To copy all data back would pause them again, perhaps for a fault of their own"""
+BASELINES = {health.BASELINE, outside.BASELINE, announcements.BASELINE}
+"""The large parts of the state, which a swap that has ended does not keep"""
 Step = Callable[[SwapRun], Coroutine[None, None, None]]
 
 
@@ -83,22 +88,28 @@ class SwapLeader:
 
     async def _check(self, run: SwapRun) -> None:
         expected = await forecast(self._client, run.spec, run.source, run.target)
-        await self._record.write({"losses": [loss.to_json(MAX_LOSS_OBJECTS) for loss in expected.losses]})
+        run.losses.clear()  # the step may be repeated
+        await run.give_up(*expected.losses)
         if expected.notes:
             await run.note(*expected.notes)
-        if obstacles := [*expected.refusals, *(loss.refusal for loss in expected.losses if not loss.is_allowed(run.waivers))]:
-            raise SwapFailed("\n".join(obstacles))
+        _require_possible(run, expected.refusals)
         await self._steps.check(run)
-        await health.record_health(run, expected.losses)
+        _require_possible(run)
+        if shown := ShownPlan.of(run.spec):
+            shown.require_losses(run.losses)
+        await health.record_health(run, run.losses)
+        await outside.record_entrances(run)
 
     async def _verify(self, run: SwapRun) -> None:
         await self._steps.verify(run)
+        await outside.confirm_entrances(run)
         if self._section.port not in DATA_PORTS:
             await health.await_probes(run)
             await health.confirm_health(run, f"the switch to {run.target.backend}")
 
     async def _retire(self, run: SwapRun) -> None:
         await self._steps.retire(run)
+        await outside.confirm_entrances(run)
         await self._steps.confirm(run)
 
     async def lead(self) -> None:
@@ -129,6 +140,8 @@ class SwapLeader:
             text = (config_map.get("data") or {}).get(FILE, "")
             stored = section.read(text)
             in_use = self._steps.in_use(config_map) if isinstance(self._steps, ServerSteps) else stored
+            if shown := ShownPlan.of(self._record.spec):
+                shown.require_source([section.split_passwords(choice)[0] for choice in (in_use, stored)])
             source = section.with_passwords(in_use, secret)
             target = target_of(self._record.spec, section.split_passwords(source)[0])
             kept = {} if self._record.spec.get("replace") else section.split_passwords(source)[1]
@@ -204,13 +217,18 @@ class SwapLeader:
             with suppress(NotFound):
                 await stored_file.annotate(self._client, {annotation(self._section.port): None})
             changes = changes | {"completionTime": time_in(0)}
-            if health.BASELINE in (state := self._record.status.get("state", {})):
-                changes["state"] = {name: value for name, value in state.items() if name != health.BASELINE}
+            if BASELINES & (state := self._record.status.get("state", {})).keys():
+                changes["state"] = {name: value for name, value in state.items() if name not in BASELINES}
         await self._record.write(changes | {"phase": phase.value, "waitingFor": ""})
         message = self._record.status.get("message", "")
         log.info("swap", name=self._record.name, phase=phase.value, problem=message)
         if not self._record.spec.get("dryRun"):
             self._events.event(self._record.object, "Warning" if message else "Normal", phase.value, message or f"Swap of {self._section}")
+
+
+def _require_possible(run: SwapRun, refusals: Sequence[str] = ()) -> None:
+    if obstacles := [*refusals, *(loss.refusal for loss in run.losses if not loss.is_allowed(run.waivers))]:
+        raise SwapFailed("\n".join(obstacles))
 
 
 async def _outcome(step: Step, run: SwapRun) -> Failure | None:

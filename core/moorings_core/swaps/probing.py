@@ -1,4 +1,4 @@
-"""What the probes of Services and DNS share."""
+"""What the probes of swaps share."""
 
 import asyncio
 import socket
@@ -7,10 +7,18 @@ from collections.abc import Awaitable, Callable
 from moorings_core.base.backoff import Backoff
 from moorings_core.base.polling import Attempts
 from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.losses import Waiver
 
 PROBE_SECONDS = 15.0
 """How long a probe may fail: proxies and DNS servers learn of a change by watches of their own"""
 ATTEMPT_SECONDS = 0.25
+RECOVERY_SECONDS = 45.0
+SKIP_ADVICE = f"{Waiver.SKIP_PROBES.flag} continues without this verification"
+
+
+def recovery_seconds(timeout: float) -> float:
+    """Return how long an address may be silent after a switch. It allows for a BGP session's start, and clients wait all that time."""
+    return min(timeout, RECOVERY_SECONDS)
 
 
 async def probe_failure(attempt: Callable[[], Awaitable[None]], seconds: float = PROBE_SECONDS) -> str:

@@ -11,11 +11,12 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.resources import BACKEND_SWAPS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
-from moorings_core.ports.objects import Object, is_deleting, name_of, uid_of
+from moorings_core.ports.objects import Object, name_of, uid_of
 
 from . import passwords, stored_file
 from .backend_swap import TIMED_OUT, Phase, Spec, Status, phase_of, section_of, status_of
 from .choice import Choice
+from .starting_point import equal_swap
 
 SILENCE_SECONDS = 120.0
 """How long a client waits for an API server that does not answer, or for a controller to take up the swap"""
@@ -34,10 +35,8 @@ async def create_swap(client: Client, spec: Spec) -> Object:
         swaps = (await client.list(BACKEND_SWAPS)).items
     except NotFound:
         raise SwapRefused("the server has no BackendSwaps: upgrade it, or use the `moorings` command of its release") from None
-    queue = [swap for swap in swaps if section_of(swap["spec"]) == section_of(spec) and not phase_of(swap).is_final]
-    last = max(queue, key=lambda swap: status_of(swap).get("position", float("inf")), default=None)
-    if last is not None and last["spec"] == spec and not spec.get("dryRun") and not is_deleting(last):
-        return last
+    if running := equal_swap(swaps, spec):
+        return running
     name = f"{spec['port']}-{secrets.token_hex(4)}"
     keys = passwords.keyed(name, "target", own_passwords)
     if keys:

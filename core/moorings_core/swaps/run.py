@@ -9,11 +9,13 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
 
+from moorings_core.base.limits import MAX_LOSS_OBJECTS
 from moorings_core.client.informer import Informer
 from moorings_core.config import load_text
 from moorings_core.config.passwords import extract_passwords
 from moorings_core.kubernetes.api.config_passwords import write_passwords
 from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.losses import Loss
 from moorings_core.ports.objects import Object
 
 from . import stored_file
@@ -44,6 +46,8 @@ class SwapRun:
         self.target = target
         self.nodes = nodes
         self.timeout = timeout
+        self.losses: list[Loss] = []
+        """What the check has found. Only the status keeps them for the later phases"""
         self._record = record
         self._barrier: NodeBarrier | None = None
         self._node_changed = asyncio.Event()
@@ -61,6 +65,11 @@ class SwapRun:
     async def note(self, *lines: str) -> None:
         """Add lines that the client prints, each once."""
         await self._record.write({"notes": list(dict.fromkeys([*self._record.status.get("notes", ()), *lines]))[:MAX_NOTES]})
+
+    async def give_up(self, *losses: Loss) -> None:
+        """Add losses during the check. The swap is refused afterwards if one lacks its flag, or the plan did not name it."""
+        self.losses += losses
+        await self._record.write({"losses": [loss.to_json(MAX_LOSS_OBJECTS) for loss in self.losses]})
 
     async def waiting_for(self, subject: str) -> None:
         """Say what the step waits for; a time-out names it."""

@@ -6,13 +6,24 @@ from contextlib import suppress
 from moorings_core.client.resources import CONFIG_MAPS, SECRETS
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import Conflict
-from moorings_core.ports.objects import resource_version_of
+from moorings_core.ports.errors import Conflict, NotFound
+from moorings_core.ports.objects import Object, resource_version_of
+
+
+async def read_config_map(client: Client) -> Object:
+    """Return the ConfigMap with the cluster file. Raises ApiError."""
+    try:
+        return await client.get(CONFIG_MAPS, NAME, NAMESPACE)
+    except NotFound:
+        cause = "it runs neither moorings' core, nor its chart, nor a lab's backends"
+        raise NotFound(
+            f"the cluster has no cluster file (ConfigMap {NAMESPACE}/{NAME}): {cause}. Change a lab with `moorings up -f`"
+        ) from None
 
 
 async def read_file(client: Client) -> str:
     """Return the stored cluster file. Raises ApiError."""
-    return str(((await client.get(CONFIG_MAPS, NAME, NAMESPACE)).get("data") or {}).get(FILE, ""))
+    return str(((await read_config_map(client)).get("data") or {}).get(FILE, ""))
 
 
 async def edit_file(client: Client, edit: Callable[[str], str], annotations: Mapping[str, str | None] | None = None) -> None:

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 
 from moorings_core.config import load_text
@@ -12,20 +12,23 @@ from moorings_core.ports.objects import name_of
 
 from .backend_swap import Phase, Spec, Status, section_of, status_of, target_of
 from .choice import Choice, config_of
+from .directives import Stage
 from .node_barrier import ABSENT, some
 from .requests import create_swap, watch_swap
 from .stored_file import read_file
 
 Say = Callable[[str], None]
+CHECK_FAILED = f"{Stage.CHECK}: failed"
+"""The swap's refusal follows at once, with the same words"""
 
 
 class SwapProgress:
-    """Says each phase, note and result of a node once."""
+    """Says each phase, note and result of a node once. shown: the notes that the plan has had."""
 
-    def __init__(self, spec: Spec, say: Say) -> None:
+    def __init__(self, spec: Spec, say: Say, shown: Iterable[str] = ()) -> None:
         self._section = section_of(spec)
         self._say = say
-        self._said: set[str] = set()
+        self._said = {f"  {note}" for note in shown}
         self._node_states: set[tuple[str, str]] = set()
 
     def __call__(self, status: Status) -> None:
@@ -33,7 +36,7 @@ class SwapProgress:
         states = status.get("nodeStates", {})
         nodes_by_state = defaultdict(list)
         for node, state in sorted(states.items() - self._node_states):
-            if not state.endswith(": waiting"):
+            if not state.endswith(": waiting") and not state.startswith(CHECK_FAILED):
                 nodes_by_state[state].append(node)
         self._node_states.update(states.items())
         lines = [f"  {some(nodes)}: {state}" for state, nodes in nodes_by_state.items()]
@@ -50,13 +53,15 @@ class SwapProgress:
                 self._say(line)
 
 
-async def follow(client: Client, spec: Spec, say: Say, until: Callable[[Status], bool] = lambda status: False) -> Status:
+async def follow(
+    client: Client, spec: Spec, say: Say, until: Callable[[Status], bool] = lambda status: False, shown: Iterable[str] = ()
+) -> Status:
     """Create a swap, or attach to an equal one that runs, and watch it. Raises SwapRefused, SwapTimeout, ApiError."""
     swap = await create_swap(client, spec)
     name = name_of(swap)
     say(f"backendswap/{name} {'is running already' if status_of(swap) else 'created'}")
     try:
-        return await watch_swap(client, swap, SwapProgress(spec, say), until)
+        return await watch_swap(client, swap, SwapProgress(spec, say, shown), until)
     except (asyncio.CancelledError, KeyboardInterrupt):
         with suppress(OSError):  # after SIGHUP the terminal is gone
             say(f"the swap continues in the cluster: the same command attaches to it, and `kubectl delete backendswap {name}` cancels it")

@@ -15,7 +15,7 @@ SET_ID_DIGITS = 16
 
 def claims_of_namespace(claims: Iterable[Object]) -> list[str]:
     """Return the claims with lasting data. Those that are being restored count, so that no set silently lacks them."""
-    lasting = (claim for claim in claims if not is_deleting(claim) and not _is_temporary(claim))
+    lasting = (claim for claim in claims if not is_deleting(claim) and not is_temporary(claim))
     return sorted(name_of(claim) for claim in lasting if claim["spec"].get("volumeName") or awaits_data(claim))
 
 
@@ -65,7 +65,8 @@ def members(set_id: str, claims: Sequence[str], metadata: Object, spec: Object, 
     ]
 
 
-def _is_temporary(claim: Object) -> bool:
+def is_temporary(claim: Object) -> bool:
+    """Whether a claim belongs to a move, a backup or an ephemeral volume."""
     if move_of(claim):
         task = task_owner(claim)
         return task is None or task["kind"] != "VolumeRestore"

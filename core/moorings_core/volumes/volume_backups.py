@@ -4,9 +4,7 @@ A *task* is a VolumeBackup, a VolumeRestore or a RepositoryRequest. One mover po
 """
 
 import re
-from calendar import monthrange
 from typing import TypedDict
-from zoneinfo import ZoneInfo
 
 from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.component_helpers.volume_marks import AWAITS_DATA, GROUP, is_task_reference
@@ -28,12 +26,17 @@ DAMAGED = "damaged"
 PARTIAL_DATA = f"{GROUP}/partial-data"
 """Annotation of a waiting claim: the volume that a restore found empty and began to write, and which the next one may clear"""
 BINDING_PREFIXES = ("pv.kubernetes.io/", "volume.kubernetes.io/", "volume.beta.kubernetes.io/storage-provisioner", f"{GROUP}/")
-LEAP_YEAR = 2000
 PASSWORD = "password"
 ACCESS_KEY = "AWS_ACCESS_KEY_ID"
 SECRET_KEY = "AWS_SECRET_ACCESS_KEY"
 SESSION_TOKEN = "AWS_SESSION_TOKEN"
 AUTHORITY = "ca.crt"
+RELAY_SECRET = Key("kube-system", "moorings-backup-relay")
+"""The credentials of a repository that nodes reach through a server, which writes them: the keys below, and AUTHORITY"""
+RELAYED_URL = "repository"
+RELAY_ADDRESS = "address"
+RELAY_TOKEN = "token"
+RELAY_USER = "moorings"
 AWS_ENDPOINT = "https://s3.amazonaws.com"
 PUBLIC_ENDPOINTS = (AWS_ENDPOINT, "https://storage.googleapis.com")
 """Endpoints that every user may name. Any other one could be a service that only nodes can reach"""
@@ -125,22 +128,20 @@ def is_directory(url: str) -> bool:
     return url.startswith("/")
 
 
+def is_relayed(repository: Object) -> bool:
+    """Whether a BackupRepository is used with the servers' identity in the cloud."""
+    return Key(namespace_of(repository), repository["spec"].get("credentialsSecretName", "")) == RELAY_SECRET
+
+
 def schedule_problem(spec: Object) -> str:
     """Return what is wrong with the cron expression or time zone of a BackupSchedule, or ""."""
-    try:
-        zone, expression = cron.split_zone(spec["schedule"].strip())
-        times = cron.parse(expression)
-        ZoneInfo(zone or spec.get("timeZone") or "UTC")
-    except (ValueError, KeyError, OSError) as error:
-        return f"the schedule {spec['schedule']!r} or its time zone is not valid: {error}"
-    if not times.every and not times.either_day and all(min(times.days) > monthrange(LEAP_YEAR, month)[1] for month in times.months):
-        return f"the schedule {spec['schedule']!r} is not valid: none of its months has such a day, so it would never run"
-    return ""
+    return cron.problem(spec["schedule"], spec.get("timeZone") or "")
 
 
-def address_problem(url: str, endpoint: str) -> str:
+def address_problem(url: str, endpoint: str, *, has_relay: bool = False) -> str:
     """Return what is wrong with a repository's address, or "". None of restic's other backends passes, since some run programs."""
-    if not (_DIRECTORY if is_directory(url) else _BUCKET).fullmatch(url):
+    as_in_s3 = re.sub("^gs:", "s3:", url) if has_relay else url
+    if not (_DIRECTORY if is_directory(url) else _BUCKET).fullmatch(as_in_s3):
         return f"{url[:200]!r} is not a repository address: expected s3://BUCKET/PREFIX or an absolute directory, without `.` or `..`"
     if endpoint and is_directory(url):
         return "a directory has no endpoint"

@@ -32,6 +32,8 @@ GROUP = "storage.moorings.dev/move-group"
 """Annotation of the VolumeMoves of a namespace that pause their pods together: a name, a slash, and their number"""
 GROUP_STALLED_AT = "storage.moorings.dev/group-stalled-at"
 """Annotation of a VolumeMove: since when another move of its group does not copy"""
+PLANNED_NODE = "storage.moorings.dev/planned-node"
+"""Annotation of a VolumeMove: where its plan has placed the volume. It counts if no pod is running, and the node still suits"""
 MAX_GROUP = 16
 """Each move of a group runs a copier process on the same node"""
 

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from functools import partial
 
 from moorings_core.base.protos import csi_pb2 as csi
-from moorings_csi import capabilities, inventory, mkfs
+from moorings_csi import capabilities, inventory, room
 from moorings_csi.disks import luks_volumes, volume_request
 from moorings_csi.disks.operations import Operations, storage_call
 from moorings_csi.encryption import CLASS_PARAMETERS, ENCRYPTED, HEADER
@@ -46,7 +46,7 @@ class Controller:
             raise InvalidRequest(reason)
         context = luks_volumes.take_parameters(request, ENCRYPTED)
         is_formatted = self._features.block and not capabilities.is_block(request.volume_capabilities)
-        smallest = mkfs.MINIMUM[capabilities.fs_type(request.volume_capabilities) or "ext4"] if is_formatted else 0
+        smallest = room.MINIMUM[capabilities.fs_type(request.volume_capabilities) or "ext4"] if is_formatted else 0
         sizes = (request.capacity_range.required_bytes, request.capacity_range.limit_bytes, smallest + (2 * HEADER if context else 0))
         wanted = NewVolume(request.name, dict(request.parameters), _source(request.volume_content_source), *sizes)
         ceph = await self._credentials.for_call(request.secrets, self._volumes.place(wanted.parameters))

@@ -123,7 +123,8 @@ class CephDriver:
 
     def _cephfs(self, filesystem: Filesystem, credentials: Credentials) -> list[Service]:
         controller = Controller(Directories(filesystem), shared_node.FEATURES, credentials, Operations())
-        node = shared_node.SharedNode(self.node, partial(cephfs_node.mount, filesystem, credentials))
+        # CephFS has no limit of inodes, and its clients report none as free.
+        node = shared_node.SharedNode(self.node, partial(cephfs_node.mount, filesystem, credentials), limits_inodes=False)
         return self._services(shared_node.FEATURES, controller, node)
 
     def _services(self, features: Features, controller: Controller, node: object) -> list[Service]:

@@ -11,7 +11,8 @@ from moorings_core.config.parameter_types import TEXT, TEXTS, shaped
 from moorings_core.ports.needs import Need
 from moorings_core.ports.parameters import Capability, Declaration, Parameter, SecretUse
 from moorings_core.ports.shapes import Either
-from moorings_csi import encryption
+from moorings_core.ports.volume_traits import VolumeTraits
+from moorings_csi import encryption, room
 from moorings_csi.needs import device_needs
 from moorings_csi.parameters import CLASS, FS_TYPES, class_capabilities, group_capabilities
 
@@ -95,6 +96,7 @@ CEPH = Declaration(
     ),
     "a volume is an RBD image of Ceph, and follows its pod when a node is lost",
     capabilities=group_capabilities,
+    volume_traits=partial(room.on_device, topology=""),
     needs=[TOOLS, _of_client("kernel", Need("rbd", kernel_module="rbd")), _of_client("userspace", RBD_DAEMON), *device_needs(FS_TYPES)],
     csi_driver={"attachRequired": True, "storageCapacity": False, "volumeLifecycleModes": ["Persistent"]},
     takes_driver_name=True,
@@ -112,6 +114,7 @@ CEPHFS = Declaration(
     "a volume is a directory of CephFS with a quota, which pods on many nodes share",
     needs=[_of_client("kernel", Need("cephfs", kernel_module="ceph")), _of_client("userspace", FUSE_CLIENT)],
     capabilities=partial(class_capabilities, offered=(Capability.SHARED_VOLUMES, Capability.SNAPSHOTS)),
+    volume_traits=lambda _parameters: VolumeTraits("", room=room.of_quota),
     csi_driver={"attachRequired": False, "storageCapacity": False, "volumeLifecycleModes": ["Persistent"]},
     takes_driver_name=True,
     real_root_for="mounts of network file systems",

@@ -9,7 +9,8 @@ from moorings_core.config import parameter_types
 from moorings_core.config.parameter_types import TEXT, TEXTS, shaped
 from moorings_core.ports.parameters import Capability, Declaration, Parameter
 from moorings_core.ports.shapes import Either, Record
-from moorings_csi import encryption
+from moorings_core.ports.volume_traits import ZONE
+from moorings_csi import encryption, room
 from moorings_csi.needs import device_needs
 from moorings_csi.parameters import CLASS, CLASS_VALUE, FS_TYPES, class_shape, device_capabilities
 
@@ -22,11 +23,13 @@ def disks_declaration(
     luks_switch: str = "",
     in_server: bool = False,
     capabilities: Callable[[Mapping[str, Any]], Collection[Capability]] | None = None,
+    size_unit: int = room.GIB,
 ) -> Declaration:
     """Return the declaration of a storage backend whose volumes are disks of a cloud. of_class: what the cloud makes disks by.
 
     luks_switch: the parameter that turns LUKS on; "" if `of_class` has it, or there is none.
     in_server: the controller runs in the server. That needs an entry point in `moorings.disks.node`, see `ports.disks.NodeDisks`.
+    size_unit: the bytes that the cloud rounds sizes up to.
     """
     types, limit = FS_TYPES, parameter_types.whole(0, 1 << 31)
     own = (
@@ -67,6 +70,7 @@ def disks_declaration(
         takes_driver_name=True,
         controller_in_server=in_server,
         capabilities=capabilities,
+        volume_traits=partial(room.on_device, topology=ZONE, unit=size_unit),
         needs=device_needs(types, luks_switch),
         real_root_for="block devices",
     )
@@ -172,4 +176,5 @@ LIBVIRT = disks_declaration(
     luks_switch=encryption.ENCRYPTED,
     in_server=True,
     capabilities=device_capabilities,
+    size_unit=room.MIB,
 )

@@ -12,7 +12,8 @@ from moorings_core.config.parameter_types import TEXT, TEXTS, shaped
 from moorings_core.ports.needs import Need
 from moorings_core.ports.parameters import Declaration, Parameter
 from moorings_core.ports.shapes import Either, Record
-from moorings_csi import encryption
+from moorings_core.ports.volume_traits import NODE
+from moorings_csi import encryption, room
 from moorings_csi.needs import LOOP, device_needs, is_on
 from moorings_csi.parameters import CLASS, CSI_DRIVER, SMALLEST_POOL, class_parameter, device_capabilities
 
@@ -106,6 +107,7 @@ LVM = Declaration(
     ),
     "a volume is a logical volume of LVM",
     capabilities=device_capabilities,
+    volume_traits=partial(room.on_device, topology=NODE, unit=4 * room.MIB),
     needs=[TOOLS, THIN_TOOLS, *device_needs(FS_TYPES), replace(LOOP, roles=(), purpose="a lab's volume groups")],
     csi_driver={"volumeLifecycleModes": ["Persistent"]},
     real_root_for="block devices",

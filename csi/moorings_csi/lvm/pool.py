@@ -14,7 +14,7 @@ from moorings_core.base.log import get_logger
 from moorings_core.base.values.quantity import to_int
 from moorings_core.config import named_paths
 from moorings_core.kernel import device_mapper, filesystems
-from moorings_csi import mkfs
+from moorings_csi import mkfs, room
 from moorings_csi.errors import StorageError
 from moorings_csi.failpoints import failpoint
 from moorings_csi.image_pool import MIN_SIZE, growing_types, usage_of
@@ -59,7 +59,7 @@ class LvmPool:
 
     def minimum_size(self, fs_type: str, *, block: bool) -> int:
         """Return what mkfs needs."""
-        return MIN_SIZE if block else mkfs.MINIMUM[fs_type]
+        return MIN_SIZE if block else room.MINIMUM[fs_type]
 
     def locate(self, parameters: Mapping[str, str], *, thin: bool) -> str:
         """Return GROUP or GROUP/POOL."""

@@ -9,6 +9,7 @@ from moorings_core.config import parameter_types
 from moorings_core.config.parameter_types import TEXT, shaped
 from moorings_core.ports.needs import Need
 from moorings_core.ports.parameters import Capability, Declaration, Parameter
+from moorings_core.ports.volume_traits import VolumeTraits
 from moorings_csi.parameters import CLASS, class_capabilities, class_parameter
 
 MAX_PATH = 1024
@@ -52,6 +53,7 @@ NFS = Declaration(
     "a volume is a directory on an NFS export, whose size is not enforced",
     needs=[CLIENT],
     capabilities=partial(class_capabilities, offered=(Capability.SHARED_VOLUMES,)),
+    volume_traits=lambda _parameters: VolumeTraits("", is_open=True),
     # A volume's root has mode 777, and root_squash would refuse the chown for fsGroup.
     csi_driver={"attachRequired": False, "storageCapacity": False, "volumeLifecycleModes": ["Persistent"], "fsGroupPolicy": "None"},
     real_root_for="mounts of network file systems",

@@ -13,8 +13,8 @@ from cryptography import x509
 
 from moorings_core.base.pki.authority import Authority, Certificate
 from moorings_core.client.resources import CONFIG_MAPS, SECRETS
-from moorings_core.ports.gateway import LOCAL_CA, NAMESPACE
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.gateway import LOCAL_CA, NAMESPACE, Parameters
+from moorings_core.ports.objects import Key, Object, annotations_of
 
 from .annotations import Annotations
 from .ownership import OWNER
@@ -27,10 +27,15 @@ CHECK_SECONDS = 3600
 
 
 def is_wanted(view: View, obj: Object, annotations: Annotations) -> bool:
-    """Whether the Secrets of an Ingress or Gateway are to be issued here. The parameter is for Ingresses without cert-manager."""
+    """Whether the Secrets of an Ingress or Gateway are to be issued here."""
+    return is_issued_with(view.parameters, obj, annotations)
+
+
+def is_issued_with(parameters: Parameters, obj: Object, annotations: Annotations) -> bool:
+    """As `is_wanted`, for any parameters. The parameter `issuer` is for Ingresses without cert-manager."""
     chosen = annotations.get("issuer", _issuer)
-    others = any(name.startswith(("cert-manager.io/", "kubernetes.io/tls-acme")) for name in obj["metadata"]["annotations"])
-    default = view.parameters.get("issuer") if obj["kind"] == "Ingress" and not others else None
+    others = any(name.startswith(("cert-manager.io/", "kubernetes.io/tls-acme")) for name in annotations_of(obj))
+    default = parameters.get("issuer") if obj["kind"] == "Ingress" and not others else None
     return (chosen or default) == "local"
 
 

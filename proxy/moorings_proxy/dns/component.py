@@ -8,6 +8,7 @@ import asyncio
 import contextlib
 import ipaddress
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from itertools import zip_longest
 from pathlib import Path
 from socket import AF_INET, AF_INET6, SO_REUSEADDR, SOCK_STREAM, SOL_SOCKET, socket
 from typing import Any
@@ -16,18 +17,19 @@ from moorings_core.base import dns_answers
 from moorings_core.base.http.pages import PLAIN, listen
 from moorings_core.base.log import get_logger
 from moorings_core.base.monitoring.metrics import Metric
+from moorings_core.base.values.dns_patterns import WILDCARD
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICES
 from moorings_core.config.resolv_conf import Upstream, parse_upstreams
 from moorings_core.ports import dns
 from moorings_core.ports.cluster import DnsConfig
-from moorings_core.ports.dns import NAME, NAMESPACE, SERVICE_NAME, EndpointRole, cluster_dns_ip, service
+from moorings_core.ports.dns import NAME, NAMESPACE, SERVICE_NAME, EndpointRole, Question, Responder, cluster_dns_ip, service
 from moorings_core.ports.dns import PORTS as PORTS  # for importers of the release before
 from moorings_core.ports.errors import AlreadyExists, ApiError, NotFound
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object, labels_of, namespace_of, owner_references_of, resource_version_of, spec_of
 
-from . import trimmed_objects
+from . import trimmed_objects, wire
 from .acl import ClientAcl, OpenSocket
 from .custom_names import CustomNames
 from .forward import Forwarder
@@ -103,6 +105,17 @@ class DnsComponent:
         if self._running:
             self._running.configure(new, self._upstreams, role)
 
+    def questions_in_use(self) -> Sequence[Question]:
+        """See `ports.dns.ComparableDns`."""
+        return self._running.questions_in_use() if self._running else ()
+
+    def responder(self, context: NodeContext) -> Responder:
+        """See `ports.dns.ComparableDns`."""
+        assert self._running
+        resolver = Resolver(self._running.zone, Forwarder(_upstreams_of(context)))
+        _use_custom_names(resolver, self._running.zone, context.config.services.dns, _own_addresses(context))
+        return resolver.respond
+
     def enable_standby(self, agent_port: int) -> None:
         """See `ports.dns.StandbyDns`."""
         self._agent_port = agent_port
@@ -129,7 +142,7 @@ class _Run:
         networks = [ipaddress.ip_network(c, strict=False) for c in (*config.services.cidrs, *config.network.pod_cidrs)]
         pod_networks = networks[len(config.services.cidrs) :]
         zone = Zone(config.services.dns.domain.rstrip(".").lower(), InformerCluster(self._services, self._slices), networks, pod_networks)
-        self._zone = zone
+        self.zone = zone
         self._resolver = Resolver(zone, Forwarder(upstreams))
         cluster = (*config.services.cidrs, *config.network.pod_cidrs)
         self._clients = ClientAcl("DNS", "services.dns.allowQueriesFrom", cluster, self._is_node, open_socket)
@@ -147,17 +160,21 @@ class _Run:
         """Change the settings while the sockets stay open. Other upstreams start with an empty cache."""
         self._clients.configure(config.allow_queries_from)
         self._readers.configure(config.allow_metrics_from)
-        self._resolver.use_zone(CustomNames(self._zone, config.hosts, config.rewrites) if config.hosts or config.rewrites else self._zone)
-        own = _own_addresses(self._context)
-        stubs = {domain: parse_upstreams(servers, own, loopback=True) for domain, servers in config.stub_domains.items()}
-        self._resolver.stub_domains.configure(stubs)
+        self._stubs = _use_custom_names(self._resolver, self.zone, config, _own_addresses(self._context))
         self._config = config
-        self._stubs = stubs
         if upstreams is not self._upstreams:
             self._upstreams = upstreams
             self._resolver.use_forwarder(Forwarder(upstreams))
         self._role = role
         self._woken.set()
+
+    def questions_in_use(self) -> list[Question]:
+        """Return the rewritten names, those that ExternalName Services lead to, and those that were resolved lately."""
+        rewritten = [name for name in self._config.rewrites if not name.startswith(WILDCARD)]
+        aliases = filter(None, (spec_of(service).get("externalName") for service in self._services.items.values()))
+        configured = [Question(name.lower().removesuffix("."), wire.A) for name in (*rewritten, *aliases)]
+        recent = [Question(*question) for question in self._resolver.resolved()]
+        return list(dict.fromkeys(question for turn in zip_longest(configured, recent) for question in turn if question))
 
     async def run(self) -> None:
         """See `DnsComponent.run`."""
@@ -193,7 +210,7 @@ class _Run:
 
     def _settings(self) -> Settings:
         return Settings(
-            domain=self._zone.domain,
+            domain=self.zone.domain,
             service_cidrs=self._context.config.services.cidrs,
             pod_cidrs=self._context.config.network.pod_cidrs,
             allowed_cidrs=self._clients.cidrs,
@@ -331,6 +348,14 @@ def create(context: NodeContext, parameters: Mapping[str, Any]) -> DnsComponent:
     Parameters: `resolvConf`, a file that names upstream servers, before the one in the cluster file.
     """
     return DnsComponent(context, _upstreams_of(context, parameters.get("resolvConf") or ""))
+
+
+def _use_custom_names(resolver: Resolver, zone: Zone, config: DnsConfig, own: Sequence[str]) -> Mapping[str, Sequence[Upstream]]:
+    """Give a resolver the hosts, rewrites and stub domains of a configuration; return the servers of the stub domains."""
+    resolver.use_zone(CustomNames(zone, config.hosts, config.rewrites) if config.hosts or config.rewrites else zone)
+    stubs = {domain: parse_upstreams(servers, own, loopback=True) for domain, servers in config.stub_domains.items()}
+    resolver.stub_domains.configure(stubs)
+    return stubs
 
 
 def _own_addresses(context: NodeContext) -> list[str]:

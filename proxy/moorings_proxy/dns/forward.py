@@ -12,6 +12,7 @@ from collections import OrderedDict
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
+from moorings_core.base.bounded_cache import BoundedCache
 from moorings_core.base.log import get_logger
 from moorings_core.config.resolv_conf import Upstream
 
@@ -23,6 +24,7 @@ from .wire import Query, WireError
 log = get_logger(__name__)
 CACHE_ENTRIES = 4096
 CACHE_BYTES = 4 << 20
+UNCACHED_NAMES = 32
 MAX_IN_FLIGHT = 512
 # A query ends after TRIES * TRY_SECONDS, before the 5 s of a client's resolver
 TRY_SECONDS = 1.5
@@ -66,6 +68,7 @@ class Forwarder:
         self._checks: set[asyncio.Task[None]] = set()
         self._cache: OrderedDict[_Question, _Kept] = OrderedDict()
         self._bytes = 0
+        self._uncached: BoundedCache[tuple[str, int], None] = BoundedCache(UNCACHED_NAMES)
         self._flying: dict[_Question, asyncio.Future[UpstreamAnswer]] = {}
 
     async def ask(self, query: Query, client: str, *, tcp: bool = False) -> bytes:
@@ -103,6 +106,11 @@ class Forwarder:
             log.debug("no answer", name=query.name, error=str(error))
             raise NoUpstreamAnswer from error
 
+    def resolved(self) -> list[tuple[str, int]]:
+        """Return the names and types that have had records: those with a TTL of 0, then the cache's, each with the last used first."""
+        cached = [(key.name, key.type) for key, kept in reversed(self._cache.items()) if kept.answer.has_records]
+        return [*reversed(list(self._uncached)), *cached]
+
     def _known(self, key: _Question) -> _Kept | None:
         kept = self._cache.get(key)
         if kept is None or kept.until <= time.monotonic():
@@ -129,6 +137,8 @@ class Forwarder:
 
     def _keep(self, key: _Question, answer: UpstreamAnswer) -> None:
         if answer.seconds <= 0:
+            if answer.has_records:
+                self._uncached[key.name, key.type] = None
             return
         self._forget(key)
         now = time.monotonic()

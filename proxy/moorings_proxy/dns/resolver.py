@@ -7,6 +7,7 @@ RFC 6604 (codes of aliases).
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
+from itertools import zip_longest
 from typing import Protocol
 
 from moorings_core.base.values.dns_patterns import parents
@@ -56,6 +57,11 @@ class StubDomains:
         self._by_servers = {servers: self._by_servers.get(servers) or Forwarder(partial(list, servers)) for servers in lists}
         self._by_domain = {domain: self._by_servers[tuple(servers)] for domain, servers in domains.items()}
 
+    @property
+    def forwarders(self) -> list[Forwarder]:
+        """Those of all domains."""
+        return list(self._by_servers.values())
+
     def forwarder(self, name: str) -> Forwarder | None:
         """Return the forwarder of the longest domain that a name is in."""
         if not self._by_domain:
@@ -81,6 +87,16 @@ class Resolver:
         """Answer from another zone."""
         self._zone = zone
         self.changed()
+
+    def resolved(self) -> list[tuple[str, int]]:
+        """Return the names and types that upstream servers have resolved lately. The forwarders take turns, so a sample has all."""
+        turns = zip_longest(*(forwarder.resolved() for forwarder in (self._forwarder, *self.stub_domains.forwarders)))
+        return [question for turn in turns for question in turn if question]
+
+    async def respond(self, data: bytes) -> bytes:
+        """Return the answer to a packet, from wherever it has to come. Raises WireError."""
+        answer = self.answer(data)
+        return answer if isinstance(answer, bytes) else await self.forward(answer, "")
 
     def _forwarder_for(self, name: str) -> Forwarder:
         return self.stub_domains.forwarder(name) or self._forwarder

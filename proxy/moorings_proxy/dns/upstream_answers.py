@@ -65,6 +65,11 @@ class UpstreamAnswer:
         return bool(self.data[2] & TRUNCATED >> 8)
 
     @property
+    def has_records(self) -> bool:
+        """Whether its answer section has any."""
+        return self.rcode == NOERROR and self.data[6:8] != b"\0\0"
+
+    @property
     def has_question(self) -> bool:
         """Whether it repeats the question."""
         return self.data[4:6] == b"\0\1"

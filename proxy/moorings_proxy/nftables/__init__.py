@@ -1,6 +1,7 @@
 """The nftables proxy backend: constant rules, and maps whose elements change with Services.
 
 `chains` and `ruleset` have the rules, `service_elements` the map elements of a Service; `family_table` writes both to the kernel.
+`inherited_sessions` reads the session affinity of the proxy that a swap replaces.
 """
 
 from contextlib import closing

@@ -16,6 +16,7 @@ from moorings_proxy.packed_table import PackedTable
 from .chains import COMPLETE, RAW_CHAINS
 from .element_ownership import ElementOwnership
 from .flush_guard import FlushGuard
+from .inherited_sessions import inherited_sessions
 from .optional_chains import OptionalChains
 from .ruleset import Ruleset, affinity_chain, record_affinity_chain
 from .service_elements import MapElements, Rendered, VirtualServer
@@ -64,6 +65,8 @@ class FamilyTable:
         """Ports whose affinity may have begun or changed, and ended, since the kernel was last written"""
         self._forgetful: set[str] = set()
         """Ports with affinity whose clients may remember endpoints that are gone: until a look has shown that none does."""
+        self._inherited: dict[str, dict[bytes, bytes]] = {}
+        """During a sync, the sessions of the proxy that this one replaces"""
         self._rules: dict[str, tuple[bytes, ...]] = {}
         self._unread: set[str] = set()
         """Chains that were written since their rules were read"""
@@ -78,7 +81,11 @@ class FamilyTable:
         """Serve exactly this table, whatever the kernel holds."""
         with _without_collector():
             self._entries = PackedTable(table).having("." if self.layout.length == 4 else ":")
-            self._repair()
+            self._inherited = inherited_sessions(self._connection, self.layout)
+            try:
+                self._repair()
+            finally:
+                self._inherited = {}
 
     def change(self, delta: Mapping[Key, ServiceEntry | None]) -> None:
         """Take in changes; small ones are one transaction."""
@@ -324,10 +331,23 @@ class FamilyTable:
             changes = consume_difference(desired, actual)
             changes.skip(refused)
             ranges |= changes.add.pop("fw", {})
+            yield from self._session_batches()
             yield from self._batches(changes, self._ground())
         rest = Changes({"fw": ranges}, {name: list(elements) for name, elements in actual.items()})
         rest.skip(refused)
         yield from self._batches(rest, Batch())
+
+    def _session_batches(self) -> Iterator[Batch]:
+        """Yield transactions that fill new affinity maps with the inherited sessions, before any element leads a packet there."""
+        identities = sorted((self._begun & self._inherited.keys()) - self._made_affinity.keys())
+        if identities:
+            yield self._ground()
+        for identity in identities:
+            sessions = iter(self._inherited.pop(identity).items())
+            while piece := list(islice(sessions, CHUNK)):
+                batch = Batch()
+                batch.add_elements(self.layout.affinity(identity), piece, self._affinity[identity][0] * 1000)
+                yield batch
 
     def _dump(self) -> dict[str, dict[bytes, bytes]]:
         return {name: self._connection.dump(spec) for name, spec in self.layout.sets.items()}

@@ -145,7 +145,7 @@ def test_pods_of_a_statefulset_are_held_one_at_a_time_and_only_when_their_budget
     db.start("everywhere", replicas=2, ending=300_000)
     db.lab.apply(BUDGET, db.namespace)
     for number in range(2):
-        db.moorings("move", f"data-db-{number}", "--class", "local", "--no-wait")
+        db.moorings("move", f"data-db-{number}", "--class", "local", "--allow-local-volumes", "--no-wait")
     waits = ["waits for PodDisruptionBudget db", "waits for the move of data-db-0"]
     db.lab.wait_for("both wait", lambda: [each["message"].partition(":")[0] for each in rows(db)["moves"]] == waits)
     assert {each["status"]["containerStatuses"][0]["restartCount"] for each in db.get("pods", "-l", "app=db")["items"]} == {0}
@@ -189,8 +189,9 @@ def test_what_can_not_succeed_is_said_with_what_helps_and_the_pod_is_never_stopp
         (["--force", "--class", "subvolumes", "--size", "1Ti"], "not enough room: the volume needs 1Ti"),
         (["--force", "--size", "1Mi"], "can only become larger"),
         (["--force", "--class", "nope"], "choose one of everywhere, local"),
-        (["--force", "--class", "refusing"], "ntfs"),
-        (["--force", "--class", "local"], "move it again with a larger --size"),
+        (["--force", "--class", "refusing", "--allow-local-volumes"], "ntfs"),
+        (["--force", "--class", "local"], "--allow-local-volumes accepts that"),
+        (["--force", "--class", "local", "--allow-local-volumes"], f"moorings: claim {db.namespace}/data: its data does not fit"),
     ):
         refused = db.moorings("move", "data", *words, check=False)
         assert (refused.returncode, said in refused.stderr) == (1, True), refused.stderr

@@ -45,7 +45,7 @@ def test_a_class_goes_from_hostpath_to_btrfs_by_the_verb_and_to_image_by_one_lin
     before, stored = state(db), lab.get("configmap", "moorings", "-n", "kube-system")["data"]
 
     for words, code, said in (
-        (["btrfs", "--dry-run"], 0, "default/data-db-1: moves to a new volume"),
+        (["btrfs", "--dry-run"], 0, "the containers of db-1 will restart once"),
         (["btrfs", "-p", "poolsize=2Gi"], 2, "did you mean 'poolSize'"),
         (["btrfs"], 1, "give poolSize"),
         (["image", "-p", "capacity=100Mi"], 1, "not enough room: the volume needs 600Mi"),
@@ -96,7 +96,12 @@ def test_apply_adds_and_removes_nodes_and_swaps_with_only_a_kubeconfig(make_lab,
     assert [each["metadata"]["name"] for each in lab.get("nodes")["items"]] == ["two"]
 
     peers = "network: {parameters: {bgp: {asn: 64512, peers: [{address: 192.0.2.9, asn: 64513, password: hunter2}]}}}\n"
-    file.write_text(nodes % "two" + peers + "storage: [{name: plain, backend: hostpath}]")
+    template = {"spec": yaml.safe_load(EPHEMERAL)["spec"] | {"restartPolicy": "Never"}}
+    nightly = {"schedule": "0 3 * * *", "suspend": True, "jobTemplate": {"spec": {"template": template}}}
+    lab.apply(yaml.safe_dump({"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": "nightly"}, "spec": nightly}))
+    file.write_text(nodes % "two" + "storage: [{name: plain, backend: hostpath, default: false}]")
+    assert "default/nightly (CronJob); no class would be the default" in lab.moorings("apply", "-f", str(file), check=False).stderr
+    file.write_text(nodes % "two" + peers + "storage: [{name: plain, backend: hostpath, default: true}]")
     done = lab.moorings("apply", "-f", str(file), "--kubeconfig", str(lab.kubeconfig))
     assert "applied: network, storage[plain], storage[local]" in done.stderr
     assert [each["metadata"]["name"] for each in lab.get("storageclasses")["items"]] == ["plain"]

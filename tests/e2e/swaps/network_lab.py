@@ -40,6 +40,10 @@ class NetworkLab:
 
         return asyncio.run(request())
 
+    def notes_of_swap(self, backend="", **spec):
+        """Return a completed swap's notes, apart from those on the NodePort, which answers only while its pod echoes."""
+        return [note for note in self.swap(backend, **spec)["notes"] if "from outside" not in note]
+
     @contextmanager
     def lossless(self, transfer=stream):
         """Load the first two pods from each other, and one through the other's NodePort; fail if anything is lost."""

@@ -22,8 +22,8 @@ def own(make_lab):
 
 @pytest.fixture
 def file(tmp_path):
-    def write(text=""):
-        (tmp_path / "wanted.yaml").write_text(NODES + text)
+    def write(text="", nodes=NODES):
+        (tmp_path / "wanted.yaml").write_text(nodes + text)
         return f"--file={tmp_path / 'wanted.yaml'}"
 
     return write
@@ -44,28 +44,32 @@ def hang_up_at(lab, mark, *words):
     return rest
 
 
-def test_parameters_change_one_by_one_and_the_file_takes_them_back(own, file):
-    assert "network.parameters.vni: nothing -> 7" in own.moorings("swap", "network", "vxlan", "-p", "vni=7", "--dry-run").stdout
+def test_parameters_change_one_by_one_and_the_file_takes_them_back(make_lab, file):
+    patient = NODES.replace("lab: {", "lab: {profile: default, ")  # the frozen node has to stay Ready
+    own = make_lab(patient)
+    wanted = file(nodes=patient)
+    assert "network.parameters.vni: 1 -> 7" in own.moorings("swap", "network", "vxlan", "-p", "vni=7", "--dry-run").stdout
     assert "network" not in stored(own)
     with frozen(own, "node-1", "agent"):  # the swap must not end before the signal
+        own.moorings("swap", "network", "vxlan", "-p", "vni=6", "--no-wait")  # behind a queue, the plan does not wait for nodes
         assert "the swap continues in the cluster" in hang_up_at(own, "created", "swap", "network", "vxlan", "-p", "vni=7")
     own.moorings("swap", "network", "vxlan", "-p", "port=4790", "--mtu", "1300")
     assert stored(own)["network"] == {"backend": "vxlan", "mtu": 1300, "parameters": {"vni": 7, "port": 4790}}
     swap = own.moorings("swap", "network", "vxlan", "-p", "vni-", "--mtu", "auto", "--no-wait").stdout.strip()
     own.kubectl("wait", swap, "--for=jsonpath={.status.phase}=Completed", "--timeout=60s")
-    own.moorings("up", file())
+    own.moorings("up", wanted)
     assert stored(own)["network"] == {"backend": "vxlan", "parameters": {"port": 4790}}, "`up` keeps what swaps have changed"
 
     own.kubectl("label", "node", "node-1", "zone=b", "--overwrite")
     own.delete("storageclass", "local")
-    steps = json.loads(own.moorings("diff", file(), "-o", "json", check=False).stdout)["steps"]
+    steps = json.loads(own.moorings("diff", wanted, "-o", "json", check=False).stdout)["steps"]
     assert [(step["subject"], step["change"], step["notes"][:1]) for step in steps] == [
-        ("network", "reconfigure vxlan", ["network.parameters.port: 4790 -> nothing"]),
+        ("network", "reconfigure vxlan", ["network.parameters.port: 4790 -> 8472"]),
         ("lab.nodes[node-1].labels.zone", "b -> a", []),
         ("storage[local]", "confirm image", ["StorageClass local is missing"]),
     ]
-    own.moorings("apply", file())
-    assert own.moorings("diff", file()).stdout == ""
+    own.moorings("apply", wanted)
+    assert own.moorings("diff", wanted).stdout == ""
     assert own.get("storageclass", "local")
 
 

@@ -74,7 +74,7 @@ def net(running):
 def test_every_pair_of_backends_is_probed_and_loses_nothing(net):
     with net.lossless():
         for backend in ("routed", "underlay", "vxlan", "underlay", "routed", "vxlan"):
-            assert net.swap(backend)["notes"] == ALL_PASSED
+            assert net.notes_of_swap(backend) == ALL_PASSED
             assert ("moorings.vx" in net.route()) == bool(net.tunnels("node-2")) == (backend == "vxlan")
 
 
@@ -107,8 +107,8 @@ def test_the_manuals_manifest_swaps_by_kubectl_with_the_manuals_rights(net, tmp_
 
 def test_a_forced_swap_is_not_probed_and_a_broken_network_can_be_left(net):
     with net.dropping(POD_SOURCES), places.echoing(net.pods):
-        assert net.swap("routed", options={"force": True})["notes"][-1] == "not verified by traffic: the swap was forced"
-        assert net.swap("vxlan")["notes"] == ALL_PASSED
+        assert net.notes_of_swap("routed", options={"force": True})[-1] == "not verified by traffic: the swap was forced"
+        assert net.notes_of_swap("vxlan") == ALL_PASSED
         assert ask_tcp(net.pods[0].netns, net.pods[1].address)
 
 
@@ -118,7 +118,7 @@ def test_swaps_and_checks_need_no_ping(net):
     with net.firewall(*PINGS):
         with net.dropping(f"{POD_SOURCES} ip length > 1499"), pytest.raises(SwapRefused, match="small packets but not 1500 bytes"):
             net.swap("routed", settings={"mtu": 1500})
-        assert net.swap("routed")["notes"] == ALL_PASSED
+        assert net.notes_of_swap("routed") == ALL_PASSED
         assert not not_ok(check(net.lab, "--skip=volume", "--skip=loadbalancer", "--skip=ingress", "--skip=policy"))
 
 
@@ -132,7 +132,7 @@ def test_without_a_working_probe_no_pod_traffic_moves(net):
 def test_a_pair_that_was_broken_before_does_not_prevent_a_swap(net):
     one, three = (net.on(node, "ip", "-br", "link", "show", "eth0").split()[2] for node in ("node-1", "node-3"))
     with net.dropping(f"ether saddr {one} ether daddr {three}"):
-        excused, passed = net.swap("routed")["notes"]
+        excused, passed = net.notes_of_swap("routed")
     assert excused.endswith(": node-1 -> node-3, node-3 -> node-1") and "4 paths" in passed
 
 
@@ -140,7 +140,7 @@ def test_port_vni_and_device_are_swapped(net):
     changes = [({"port": 4789}, "dstport 4789"), ({"vni": 70000}, "id 70000"), ({"device": "pods0", "vni": 7}, "pods0:")]
     with net.lossless():
         for parameters, shown in changes:
-            assert net.swap(parameters=parameters)["notes"] == ALL_PASSED
+            assert net.notes_of_swap(parameters=parameters) == ALL_PASSED
             (tunnel,) = net.tunnels("node-2")
             assert shown in tunnel
     net.lab.wait_for("one guard", lambda: net.on("node-2", "nft", "list table inet moorings_net").count("goto from_node") == 1)
@@ -211,7 +211,7 @@ def test_running_pods_get_the_mtu_of_each_choice(net):
     changes = [("routed", {"swapTo": []}, 1500), ("vxlan", {}, 1450), ("vxlan", {"mtu": 1300}, 1300), ("routed", {"mtu": None}, 1500)]
     with net.lossless(bulk), large_datagrams(*net.pods[:2]):
         for backend, settings, mtu in changes:
-            assert net.swap(backend, settings=settings)["notes"] == ALL_PASSED
+            assert net.notes_of_swap(backend, settings=settings) == ALL_PASSED
             for pod in net.pods:
                 assert f"mtu {mtu}" in inside(pod, "ip", "link", "show", "eth0")
                 assert "mtu" not in inside(pod, "ip", "route") + inside(pod, "ip", "-6", "route")

@@ -30,7 +30,8 @@ def test_the_released_agent_follows_each_backend_and_is_probed(net):
     with net.lossless():
         for backend in ("routed", "underlay", "vxlan"):
             status = net.swap(backend)
-            assert status["nodes"] == "2/2" and status["notes"][-1].startswith("probes passed")
+            assert status["nodes"] == "2/2" and status["notes"][-2].startswith("probes passed")
+            assert status["notes"][-1] == "1 probe from outside passed"
             assert ("moorings.vx" in net.route("node-1")) == (backend == "vxlan")
 
 

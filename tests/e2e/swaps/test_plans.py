@@ -4,11 +4,13 @@ import os
 import pty
 import subprocess
 import sys
+from contextlib import suppress
 
 import pytest
 import yaml
 
 from moorings_testing import claim, config_map, deployment, pod
+from tests.e2e.lab import places
 from tests.support.picky_pod import PICKY_POD
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
@@ -46,7 +48,7 @@ def deploy(lab, container, **spec):
     lab.kubectl("rollout", "status", "deployment/app", "--timeout=60s")
 
 
-def answer_at_terminal(lab, answer, *words):
+def answer_at_terminal(lab, answer, *words, meanwhile=lambda: None):
     keyboard, terminal = pty.openpty()
     with open(keyboard, "r+b", buffering=0) as user:
         command = [sys.executable, "-m", "moorings_core.cli", *words, lab.name]
@@ -55,7 +57,11 @@ def answer_at_terminal(lab, answer, *words):
             screen = b""
             while b"[y/N]" not in screen:
                 screen += user.read(4096)
+            meanwhile()
             user.write(answer)
+            with suppress(OSError):  # EIO, once the command has closed the terminal
+                while more := user.read(4096):
+                    screen += more
             return process.wait(), screen.decode()
 
 
@@ -121,19 +127,43 @@ def test_a_snapshot_keeps_its_node_but_a_spread_over_nodes_does_not(own):
     assert [(item["spec"]["nodeName"], item["status"]["phase"]) for item in own.get("pods")["items"]] == [("node-1", "Running")] * 2
 
 
-def test_a_harmful_setting_reaches_only_the_first_agent(own, tmp_path):
+def test_an_eviction_threshold_that_is_met_already_is_refused(own, tmp_path):
     file = tmp_path / "cluster.yaml"
     file.write_text(yaml.safe_dump(FILE | {"kubelet": {"evictionHard": {"memory.available": "5000Gi"}}}))
-    for _ in range(2):
-        result = own.moorings("apply", f"-f{file}", "--timeout", "25", check=False, timeout=200)
-        assert result.returncode == 1
-        assert "node-1 is not well since its restart" in result.stderr and "MemoryPressure" in result.stderr
-        assert "node-2: restarting" not in result.stderr
+    assert "memory.available can never be 5000Gi on node-1" in own.moorings("apply", f"-f{file}", check=False).stderr
+    file.write_text(yaml.safe_dump(FILE | {"kubelet": {"evictionHard": {"memory.available": "99.99%"}}}))
+    refusal = own.moorings("apply", f"-f{file}", check=False).stderr
+    assert "you would lose pods on the nodes node-1 (memory.available)" in refusal and "nothing was changed" in refusal
+    own.moorings("apply", f"-f{file}", "--skip-health-check")
+    own.kubectl("wait", "node/node-1", "--for=condition=MemoryPressure", "--timeout=60s")
     file.write_text(yaml.safe_dump(FILE))
     assert "node-1: back after" in own.moorings("apply", f"-f{file}").stderr
 
 
-def test_a_repeated_apply_waits_for_the_workloads_that_the_first_began_with(own, tmp_path):
+def test_a_setting_that_turns_harmful_after_the_plan_reaches_only_the_first_agent(make_lab, tmp_path):
+    nodes = [{"name": "server", "roles": ["server"]}, {"name": "node-1", "disk": "1Gi"}, {"name": "node-2"}]
+    before = {"storage": [], "server": {"audit": {"enabled": True}}, "lab": FILE["lab"] | {"nodes": nodes}}
+    lab = make_lab(yaml.safe_dump(before))
+    file = tmp_path / "cluster.yaml"
+    # The lost audit log makes the command ask.
+    changes = {"server": {"audit": {"enabled": False}}, "kubelet": {"evictionHard": {"nodefs.available": "400Mi"}}}
+    file.write_text(yaml.safe_dump(before | changes))
+
+    def fill_the_disk():
+        lab.node("node-1", "fallocate", "-l", "700M", str(places.layout(lab).node_root("node-1") / "ballast"))
+
+    words = ("apply", f"-f{file}", "--timeout", "25")
+    first = answer_at_terminal(lab, b"y\n", *words, meanwhile=fill_the_disk)
+    second = lab.moorings(*words, check=False, timeout=200)
+    for code, output in (first, (second.returncode, second.stderr)):
+        assert code == 1
+        assert "node-1 is not well since its restart" in output and "DiskPressure" in output
+        assert "node-2: restarting" not in output
+    file.write_text(yaml.safe_dump(before))
+    assert "node-1: back after" in lab.moorings("apply", f"-f{file}").stderr
+
+
+def stop_an_apply_and_break_a_pod(own, tmp_path):
     own.apply(PICKY_POD)
     own.kubectl("wait", "pod/picky", "--for=condition=Ready", "--timeout=60s")
     file = tmp_path / "cluster.yaml"
@@ -144,6 +174,11 @@ def test_a_repeated_apply_waits_for_the_workloads_that_the_first_began_with(own,
         first.kill()
     own.wait_for("the pod's agent", lambda: own.kubectl("exec", "picky", "--", "touch", "/broken"), timeout=60)
     own.kubectl("wait", "pod/picky", "--for=condition=Ready=false", "--timeout=60s")
+    return file
+
+
+def test_a_repeated_apply_waits_for_the_workloads_that_the_first_began_with(own, tmp_path):
+    file = stop_an_apply_and_break_a_pod(own, tmp_path)
     result = own.moorings("apply", f"-f{file}", "--timeout", "25", check=False, timeout=200)
     assert result.returncode == 1
     assert "not healthy again after the restarts of an earlier apply: Pod default/picky" in result.stderr
@@ -162,3 +197,11 @@ def test_a_network_swap_is_refused_if_the_only_peer_is_down(make_lab):
     assert result.returncode == 1
     assert "not Ready: node-2" in result.stderr and "--skip-probes" in result.stderr
     lab.moorings("swap", "network", "routed", "--skip-probes")
+
+
+def test_a_corrected_file_waits_for_the_workloads_that_the_first_began_with(own, tmp_path):
+    file = stop_an_apply_and_break_a_pod(own, tmp_path)
+    file.write_text(yaml.safe_dump(FILE))
+    result = own.moorings("apply", f"-f{file}", "--timeout", "25", check=False, timeout=200)
+    assert result.returncode == 1
+    assert "after the restarts of this apply and an earlier one: Pod default/picky" in result.stderr

@@ -23,7 +23,7 @@ from moorings_proxy.component import ProxyComponent
 from moorings_proxy.ebpf import EbpfProxy, compiler
 from moorings_proxy.ebpf.compiler import missing
 from moorings_proxy.ipvs import IpvsProxy
-from moorings_proxy.nftables import NftablesProxy
+from moorings_proxy.nftables import NftablesProxy, family_table
 from moorings_proxy.nftables.family_table import FamilyTable
 from moorings_proxy.nftables.ruleset import Ruleset
 from moorings_testing import netlab, until
@@ -286,3 +286,25 @@ async def test_an_agent_that_was_off_during_a_swap_removes_the_old_backend(lab, 
     async with exchanging(client, lab, directory=tmp_path):
         await says(client, BACKEND, "second")
         assert {name.split()[-1] for name in await tables(lab)} == {"moorings_second"}
+
+
+async def test_every_client_keeps_its_endpoint_through_a_swap(lab, client, other: str, cgroup: str, monkeypatch) -> None:
+    monkeypatch.setattr(component, "LEAVE_EVERY", 0.5)
+    monkeypatch.setattr(family_table, "CHUNK", 2)
+    pods = [lab.pod() for _ in range(12)]
+    servers, clients = pods[:4], [name for name, _, _ in pods[4:]]
+    for name, _, _ in servers:
+        lab.serve(name)
+    await populate(client, *(address for _, address, _ in servers))
+    await client.patch(SERVICES, "web", "default", {"spec": {"sessionAffinity": "ClientIP"}})
+
+    async def sessions() -> list[str]:
+        return [(await asyncio.to_thread(lab.tcp, name, VIP, 80, 5)).split()[0] for name in clients]
+
+    async with exchanging(client, lab, cgroup):
+        await says(client, BACKEND, "nftables")
+        before = await sessions()
+        for backend in (other, "nftables"):
+            await client.update(CONFIG_MAPS, config_map(backend))
+            await says(client, BACKEND, backend)
+            assert await sessions() == before

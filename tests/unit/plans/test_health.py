@@ -1,14 +1,14 @@
 """What counts as worse than before, and what a swap does about it."""
 
 import asyncio
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from tests.unit.swaps.world import swap_world
 
 from moorings_core.base.component_helpers.workload_health import Baseline, probe_seconds
 from moorings_core.client import health
-from moorings_core.client.resources import DEPLOYMENTS, ENDPOINT_SLICES, PERSISTENT_VOLUME_CLAIMS, PODS, SERVICES
+from moorings_core.client.resources import DEPLOYMENTS, ENDPOINT_SLICES, EVENTS, PERSISTENT_VOLUME_CLAIMS, PODS, SERVICES
 from moorings_core.client.rollout_health import RolloutHealth
 from moorings_core.health.snapshot import Snapshot
 from moorings_core.health.swap_findings import failed_swaps
@@ -187,3 +187,49 @@ async def test_a_repeated_rollout_waits_for_what_the_first_one_began_with(world)
         assert await missed_after_resuming() == ["Deployment default/web has 1 of 2 pods Ready"]
     assert not await missed_after_resuming(Waiver.SKIP_HEALTH_CHECK)
     assert not await missed_after_resuming()
+
+
+def seconds_ago(seconds):
+    return f"{datetime.now(UTC) - timedelta(seconds=seconds):%Y-%m-%dT%H:%M:%SZ}"
+
+
+def restarted(count, *, up, before=1000):
+    previous = {"terminated": {"exitCode": 137, "startedAt": seconds_ago(up + before), "finishedAt": seconds_ago(up)}}
+    return [{"name": "main", "restartCount": count, "state": {"running": {"startedAt": seconds_ago(up)}}, "lastState": previous}]
+
+
+@pytest.fixture
+async def lively(world):
+    probe = {"livenessProbe": {"exec": {"command": ["true"]}, "periodSeconds": 15}}
+    created = await world.api.create(pod("lively", node="n1", ready=True, container=probe))
+    await set_status(world, PODS, "lively", containerStatuses=restarted(0, up=500))
+    return created
+
+
+async def test_a_swap_waits_until_liveness_probes_would_have_failed(world, lively):
+    assert (await health.survey(world.client)).probe_seconds == 47
+
+
+async def test_a_container_that_has_failed_its_liveness_probe_is_missed_while_it_is_still_ready(world, lively):
+    baseline = await baseline_of(world)
+    subject = {"namespace": "default", "uid": lively["metadata"]["uid"], "fieldPath": "spec.containers{main}"}
+    event = {"metadata": {"name": "kill", "namespace": "default"}, "involvedObject": subject, "lastTimestamp": seconds_ago(100)}
+    await world.client.create(EVENTS, event | {"reason": "Killing", "message": "Container main failed liveness probe, will be restarted"})
+    assert await worse(world, baseline) == ["Pod default/lively is not Ready"]
+    await set_status(world, PODS, "lively", containerStatuses=restarted(1, up=90))
+    assert not await worse(world, baseline)
+
+
+async def test_a_restarted_container_has_to_outlast_its_liveness_probe(world, lively):
+    baseline = await baseline_of(world)
+    await set_status(world, PODS, "lively", containerStatuses=restarted(1, up=1))
+    lines = asyncio.Queue()
+    waiting = asyncio.create_task(health.await_health(world.client, baseline, 60, "a swap", lines.put))
+    assert "default/lively has restarted, and has not stayed up for 47 s" in await lines.get()
+    await set_status(world, PODS, "lively", containerStatuses=restarted(1, up=50))
+    await waiting
+
+
+async def test_a_restart_loop_is_unhealthy_even_while_the_pod_is_ready(world, lively):
+    await set_status(world, PODS, "lively", containerStatuses=restarted(2, up=1, before=60))
+    assert (await health.survey(world.client)).notes == ["already unhealthy: Pod default/lively is not Ready"]

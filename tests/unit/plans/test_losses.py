@@ -25,6 +25,7 @@ OBJECTS = [
     {"apiVersion": NETWORKING, "kind": "NetworkPolicy", "metadata": {"name": "deny"}, "spec": {"podSelector": {}}},
     {"apiVersion": NETWORKING, "kind": "Ingress", "metadata": {"name": "front"}, "spec": TO_SHOP},
 ]
+WAY_OUT = "the way out of the cluster for the pods of n1 and n2"
 METAL = "cloud: {backend: metal, parameters: {pools: [{name: a, addresses: [192.0.2.0/28]}]}}"
 
 
@@ -33,7 +34,7 @@ METAL = "cloud: {backend: metal, parameters: {pools: [{name: a, addresses: [192.
     [
         ("", "network", "routed", []),
         ("network: {backend: wireguard}", "network", "vxlan", ["the encryption of pod traffic between n1 and n2"]),
-        ("", "network", "external", ["the enforcement of the policies default/deny"]),
+        ("", "network", "external", ["the enforcement of the policies default/deny", WAY_OUT]),
         (METAL, "cloud", "none", ["the addresses of default/shop (192.0.2.7)"]),
         ("gateway: {backend: haproxy}", "gateway", "none", ["the addresses and routes of default/front (Ingress)"]),
         ("services: {dns: {hosts: {db.example: [192.0.2.9]}}}", "dns", "external", ["the DNS entries for db.example"]),
@@ -68,6 +69,7 @@ async def test_the_cluster_itself_refuses_to_drop_routes_that_pods_need():
         ("backups: {to: /backups}", "backups: {to: /backups, keep: 2}", "the backups beyond the new limit"),
         ("", "audit: {enabled: false}", "the audit log"),
         ("", "run: [api, controllers]", "the servers' scheduler"),
+        ("", "run: [controllers]", "the servers' scheduler"),
         ("certificateNames: [api.example]", "", "the API's certificate for api.example"),
         ("oidc: [{issuer: 'https://id.example', clientID: a}]", "", "logins through https://id.example"),
         ("", "podSecurity: {enforce: restricted}", "the replacements of default/pod;"),

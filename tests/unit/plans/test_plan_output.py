@@ -62,3 +62,12 @@ def test_at_a_terminal_losses_need_a_yes(answer, monkeypatch):
     assert Review(may_ask=True).accepts(plan(CLOUD))
     with pytest.raises(PlanRefused, match="declined"):
         Review(may_ask=True).accepts(plan(CLOUD))
+
+
+def test_a_refusal_appears_once_where_the_plan_and_the_error_go_to_one_stream(capsys):
+    with pytest.raises(PlanRefused, match="the data of a/b"):
+        Review(write=plan_review.say).accepts(plan(POOL))
+    assert capsys.readouterr().err.splitlines()[1:] == ["  pool web  2 -> 1 machines  refused"]
+    with pytest.raises(PlanRefused):
+        Review().accepts(plan(POOL))
+    assert "the data of a/b" in capsys.readouterr().out

@@ -188,7 +188,7 @@ async def test_the_cluster_is_split_only_by_force(world):
 
 async def test_a_dry_run_names_the_pods_that_lose_scratch_data(world):
     await add_workload(world, "n1")
-    (loss,) = (await swap(world, dryRun=True))["losses"]
+    (loss,) = (each for each in (await swap(world, dryRun=True))["losses"] if each["kind"] == "data")
     assert str(Loss.from_json(loss)) == "the emptyDir volumes of default/web"
 
 

@@ -5,6 +5,7 @@ from unittest.mock import AsyncMock
 import pytest
 from tests.unit.volumes.move_scenes import Scene
 
+from moorings_core.base.component_helpers.volume_matching import BOUND_BY_CONTROLLER
 from moorings_core.client import resources
 from moorings_core.kubernetes.api.apiextensions import snapshot_crds
 from moorings_core.kubernetes.api.bootstrap import create_missing, with_stored_storage
@@ -21,6 +22,7 @@ from moorings_testing import claim, pod, volume
 from .world import swap_world
 
 FILE = "storage: [{name: local, backend: btrfs}, {name: safe, backend: image, parameters: {encrypted: true}}]"
+AGENT = {"kubeletVersion": "v1.37.2+moorings.0.2.0"}
 
 
 @pytest.fixture
@@ -34,7 +36,8 @@ async def world():
 
 async def bound(world, name, namespace="default", storage_class="local", backend="btrfs", **spec):
     common = {"storage_class": storage_class, **spec}
-    made = await world.api.create(claim(name, namespace, volume=name, **common))
+    made = await world.api.create(claim(name, namespace, volume=name, metadata={"annotations": {BOUND_BY_CONTROLLER: "yes"}}, **common))
+    await world.client.patch(resources.PERSISTENT_VOLUME_CLAIMS, name, namespace, {"status": {"phase": "Bound"}}, subresource="status")
     await world.api.create(volume(name, driver=f"{backend}.csi.moorings.dev", claim=made, persistentVolumeReclaimPolicy="Delete", **common))
 
 
@@ -79,7 +82,7 @@ async def test_growth_encryption_and_the_reclaim_policy(world):
     assert lost(await foreseen(world, "safe", backend="hostpath")) == [("encryption", ["default/secret"], None)]
     retain = {"reclaimPolicy": "Retain"}
     assert "does not reach the volumes of default/data" in (await foreseen(world, parameters=retain)).notes[-1]
-    assert "applies to the volumes that move" in (await foreseen(world, backend="image", parameters=retain)).notes[-1]
+    assert "applies to the volumes that move" in (await foreseen(world, backend="image", parameters=retain)).notes[-2]
 
 
 async def test_a_removed_class_needs_a_waiver_only_for_pods_that_would_get_no_volume(world):
@@ -101,6 +104,7 @@ async def test_every_claim_is_checked_against_what_the_target_declares(world):
     block, shared = (await foreseen(world, backend="hostpath")).refusals
     assert "no block volumes" in block and "take default/raw:" in block
     assert "no shared volumes" in shared and "take other/shared:" in shared
+    await world.set_status("n1", nodeInfo=AGENT)
     assert not (await foreseen(world, backend="external", parameters={"driver": "a.example.com", "command": ["driver"]})).refusals
 
 
@@ -131,9 +135,10 @@ async def test_a_missing_secret_in_any_namespace_is_refused(world):
 async def test_missing_credentials_of_a_new_driver_are_a_warning_until_the_real_swap(world, monkeypatch):
     monkeypatch.setattr(checks, "check_controller", AsyncMock())  # it needs Ceph's programs
     await world.scene.bound("data")
+    await world.set_status("n1", nodeInfo=AGENT)
     fields = {"name": "slow", "backend": "ceph", "parameters": {"monitors": ["127.0.0.1"], "pool": "rbd"}}
     result = await foreseen(world, **fields)
-    assert not result.refusals and "Secret that is missing" in result.notes[-1]
+    assert not result.refusals and "Secret that is missing" in result.notes[-2]
     with pytest.raises(SwapRefused, match=r"Secret that is missing.*nothing was changed"):
         await run_swap(world.client, {"port": "storage", **fields})
 
@@ -164,3 +169,22 @@ async def test_each_driver_keeps_a_class_for_its_snapshots_over_swaps_a_rollback
     await world.client.delete(resources.VOLUME_SNAPSHOT_CONTENTS, "monday")
     assert await drop_unused_drivers(world.client) == ["btrfs"]
     assert await former_classes() == {"local-former-2": "hostpath"}
+
+
+async def cron_job(world, name, **claim_spec):
+    spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}, **claim_spec}
+    template = pod(volumes=[{"name": "scratch", "ephemeral": {"volumeClaimTemplate": {"spec": spec}}}], restartPolicy="Never")["spec"]
+    job = {"schedule": "0 3 * * *", "jobTemplate": {"spec": {"template": {"spec": template}}}}
+    await world.client.create(resources.CRON_JOBS, {"metadata": {"name": name, "namespace": "default"}, "spec": job})
+
+
+async def test_cron_jobs_are_stranded_without_their_class_or_without_a_default(world):
+    annotations = {"storageclass.kubernetes.io/is-default-class": "true"}
+    await world.client.patch(resources.STORAGE_CLASSES, "local", "", {"metadata": {"annotations": annotations}})
+    await cron_job(world, "any")
+    await cron_job(world, "named", storageClassName="local")
+    unnamed, named = (("class", [f"default/{name} (CronJob)"], Waiver.ALLOW_STRANDING) for name in ("any", "named"))
+    assert lost(await foreseen(world, settings={"default": False})) == [unnamed]
+    assert lost(await foreseen(world, options={"remove": True})) == [named, unnamed]
+    assert not lost(await foreseen(world, settings={"default": True}))
+    assert not lost(await foreseen(world, "safe", options={"remove": True}))

@@ -46,7 +46,9 @@ class Scene:
         await create_missing(self.client, [(NAMESPACES, {"metadata": {"name": "other"}}), (CONFIG_MAPS, stored)])
         for name in ("n1", "n2"):
             drivers = csi_node(name)
-            drivers["spec"]["drivers"].append({"name": "hostpath.csi.moorings.dev", "nodeID": name})
+            drivers["spec"]["drivers"] += [
+                {"name": f"{backend}.csi.moorings.dev", "nodeID": name} for backend in ("hostpath", "image", "btrfs")
+            ]
             await self.api.create(node(name, labels={HOSTNAME: name}), drivers)
             await self.client.patch(NODES, name, "", {"spec": {"taints": None}})
         return self
@@ -101,6 +103,10 @@ class Scene:
             ):
                 return (await self.client.get(VOLUME_MOVES, name, namespace))["status"]
         raise AssertionError("the controllers never stop writing")
+
+    async def step(self, name):
+        """Reconcile a move once."""
+        await self._step(VolumeMoveController(), ("default", name))
 
     async def _step(self, controller, key):
         view = await read_view(self.client)

@@ -41,14 +41,20 @@ def _spec() -> Object:
         "force": about(BOOLEAN, "Network, services, DNS: all of the port's skip and allow options. Storage: the same as allowUnownedPods."),
         "keepSeconds": about(INTEGER | {"minimum": 0, "maximum": 1 << 32}, "Storage: how long the old volumes are kept."),
         "readAll": about(BOOLEAN, "Storage: default true. False trusts changed block tracking."),
+        "growVolumes": about(BOOLEAN, "Storage: volumes that would be over 90 % full get a larger size."),
         "remove": about(BOOLEAN, "Storage: the class is removed."),
-        "skipProbes": about(BOOLEAN, "Network, services, DNS: don't send test traffic through the new backend."),
+        "skipProbes": about(BOOLEAN, "Don't send test traffic through the new backend. Storage and the store have none."),
         "skipHealthCheck": about(BOOLEAN, "Don't wait until the workloads are as healthy as before the swap."),
         "allowUnownedPods": about(BOOLEAN, "Storage, external network: also restart pods that have no controller."),
         "allowPartition": about(BOOLEAN, "External network: moved and unmoved pods need not reach each other during the swap."),
         "allowDnsLoss": about(BOOLEAN, "DNS: continue even if network policies keep pods from the new server."),
         "allowDataLoss": about(BOOLEAN, "Continue even if data is destroyed."),
         "allowStranding": about(BOOLEAN, "Continue even if a workload can't run afterwards."),
+        "allowLocalVolumes": about(BOOLEAN, "Storage: continue even if volumes no longer outlive their node."),
+    }
+    plan = {
+        "source": about(_choice(), "The configuration that the plan started from."),
+        "losses": about({"type": "array", "items": TREE}, "The losses that the plan named. If omitted, any are accepted."),
     }
     fields = {
         "port": about(TEXT | {"enum": PORTS}, "What is swapped."),
@@ -60,6 +66,7 @@ def _spec() -> Object:
         "dryRun": about(BOOLEAN, "The swap ends after its check."),
         "timeoutSeconds": about(SECONDS, "The swap is rolled back unless it is verified so long after its start."),
         "options": structure(options),
+        "plan": about(structure(plan, required=["source"]), "The swap is refused unless it starts there and has no other losses."),
     }
     rules = [
         rule("self == oldSelf", "Value is immutable: create a BackendSwap with another name"),
@@ -69,16 +76,19 @@ def _spec() -> Object:
     return structure(fields, required=["port"]) | {"x-kubernetes-validations": rules}
 
 
+def _choice() -> Object:
+    return structure({"backend": TEXT, "parameters": TREE, "settings": TREE})
+
+
 def _status() -> Object:
-    choice = structure({"backend": TEXT, "parameters": TREE, "settings": TREE})
     return structure(
         {
             **dict.fromkeys(("reason", "message", "waitingFor", "nodes"), TEXT),
             **dict.fromkeys(("startTime", "deadline", "completionTime"), TIME),
             "phase": TEXT | {"enum": PHASES.split()},
             "position": about(INTEGER, "Swaps start in the order of their positions."),
-            "source": choice,
-            "target": choice,
+            "source": _choice(),
+            "target": _choice(),
             "notes": {"type": "array", "items": TEXT},
             "losses": about({"type": "array", "items": TREE}, "What the swap takes away, and from which objects."),
             "nodeStates": {"type": "object", "additionalProperties": TEXT},

@@ -42,9 +42,12 @@ async def run_cloud(
     await (asyncio.Event().wait() if component is None else run_component(cloud.backend, elect(component.run)()))
 
 
-async def run_on_node(context: NodeContext, cloud: CloudConfig, view: CloudView) -> None:
+async def run_on_node(
+    context: NodeContext, cloud: CloudConfig, view: CloudView, on_start: Callable[[Component | None], None] = lambda component: None
+) -> None:
     """Like `run_cloud`, with a view that the caller keeps up to date."""
     component = await _component_with(view, context, cloud)
+    on_start(component)
     await (asyncio.Event().wait() if component is None else run_component(cloud.backend, component.run()))
 
 

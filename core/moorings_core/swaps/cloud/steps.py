@@ -3,6 +3,7 @@
 import asyncio
 import json
 from collections.abc import Mapping
+from dataclasses import replace
 
 from moorings_core.client.cloud_view import addresses_by_cloud, ingress_of
 from moorings_core.client.resources import CONFIG_MAPS, SERVICES
@@ -10,21 +11,25 @@ from moorings_core.config.backend_calls import await_backend
 from moorings_core.config.cloud_choice import DRAIN, ERROR, IN_USE, LEAVING, CloudChoice, read_choice, written, written_list
 from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.config.parameters import declaration
-from moorings_core.ports.cloud import ChecksAccess
+from moorings_core.ports.cloud import ChecksAccess, PlansResources
 from moorings_core.ports.cluster import CloudConfig
+from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.server import ServerContext
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.backend_swap import SwapFailed
-from moorings_core.swaps.choice import Choice
+from moorings_core.swaps.choice import Choice, config_of
 from moorings_core.swaps.directives import Report, Stage
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import ServerSteps
 
+from .announcements import confirm_announcements, record_announcements, users_by_address
 from .components import cloud_of, component_of, trial_component
 from .departure import serves_by_another
 from .marks import mark_addresses, unmark
+from .reach_reports import ADDRESSES
+from .resources import await_resources, compare_outlooks
 
 POLL_SECONDS = 0.25
 
@@ -60,13 +65,18 @@ class CloudSteps(ServerSteps):
         return Report() if is_followed else super().earlier_release(run, stage, node)
 
     async def check(self, run: SwapRun) -> None:
-        """Refuse a cloud that can't be created or does not answer."""
+        """Refuse a cloud that can't be created or does not answer, and ask the nodes how they would announce the addresses in use."""
         await self._require_same_location(run.source, run.target)
         component: object = await trial_component(self._context, cloud_of(run.target))
         if isinstance(component, ChecksAccess):
             await run.waiting_for(f"an answer of {run.target.backend}")
             await await_backend(run.target.backend, component.check_access())
-        await super().check(run)
+        if _is_reconfigured(run) and isinstance(target := await self._planner(run, run.target), PlansResources):
+            await compare_outlooks(run, await self._planner(run, run.source), target)
+        if _is_reconfigured(run) and (users := await users_by_address(self._client)):
+            await record_announcements(run, users, await self.on_nodes(run, Stage.CHECK, {ADDRESSES: list(users)}))
+        else:
+            await super().check(run)
 
     async def prepare(self, run: SwapRun) -> None:
         """Start the target beside the source."""
@@ -74,8 +84,12 @@ class CloudSteps(ServerSteps):
         await super().prepare(run)
 
     async def verify(self, run: SwapRun) -> None:
-        """Wait until the target says of every Service of the source that its load balancer works."""
+        """Wait until the target says of every Service of the source that its load balancer works, and nodes announce it as before."""
         source = run.source.backend
+        if Waiver.SKIP_PROBES not in run.waivers:
+            await confirm_announcements(run)
+            if _is_reconfigured(run) and isinstance(target := await self._planner(run, run.target), PlansResources):
+                await await_resources(run, target)
         if source == run.target.backend or await self._component(cloud_of(run.target)) is None:
             return
         while True:
@@ -132,3 +146,12 @@ class CloudSteps(ServerSteps):
 
     async def _component(self, cloud: CloudConfig) -> object:
         return await component_of(self._context, cloud)
+
+    async def _planner(self, run: SwapRun, choice: Choice) -> object:
+        """Return a component for the present pod network, which decides about the routes; it may differ from the server's own file."""
+        network = config_of(await stored_file.read_file(run.client)).network
+        return await component_of(replace(self._context, config=replace(self._context.config, network=network)), cloud_of(choice))
+
+
+def _is_reconfigured(run: SwapRun) -> bool:
+    return run.source.backend == run.target.backend and run.source != run.target

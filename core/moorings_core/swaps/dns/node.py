@@ -5,7 +5,7 @@ it serves; any other is restarted. While an external DNS is active and the node'
 """
 
 import asyncio
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
@@ -19,17 +19,20 @@ from moorings_core.config.backend_calls import call_backend, rehearse_create
 from moorings_core.config.resolv_conf import Upstream
 from moorings_core.ports import dns
 from moorings_core.ports.backend import EXTERNAL_NAMES, Component
-from moorings_core.ports.dns import EndpointRole, ReconfigurableDns, StandbyDns
+from moorings_core.ports.dns import ComparableDns, EndpointRole, Question, ReconfigurableDns, StandbyDns
 from moorings_core.ports.errors import ApiError, NotFound
+from moorings_core.ports.losses import enumeration
 from moorings_core.ports.node import NodeContext
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.directives import Directive, Stage
 from moorings_core.swaps.follower import Assignment, SwapFollower
 from moorings_core.swaps.node_loop import cancel_tasks, follow_assignments, is_ending
-from moorings_core.swaps.probing import has_route
+from moorings_core.swaps.probing import PROBE_SECONDS, SKIP_ADVICE, has_route
 
-from .probe import configured_upstreams, probe_server, probe_upstreams
+from .entries import entry_names, is_covered, rewritten_names
+from .outside_names import Resolution, compare, resolutions
+from .probe import A, configured_upstreams, over_udp, probe_server, probe_upstreams
 
 POLL_SECONDS = 0.1
 PUBLISH_SECONDS = 45.0
@@ -72,6 +75,8 @@ class DnsSwap:
         self._default_resolv_conf = default_resolv_conf
         self._cluster_ip = dns.cluster_dns_ip(context.config.services.cidrs[0])
         self._server: _Server | None = None
+        self._names_in_use: Sequence[dns.Question] = ()
+        """Those that the target has resolved in the check"""
 
     async def run(self) -> None:
         """Serve and follow swaps until cancelled."""
@@ -103,16 +108,47 @@ class DnsSwap:
             await self._check(assignment, directive)
         if directive.stage is Stage.VERIFY and has_route(self._cluster_ip):
             servers.append((self._cluster_ip, dns.PORT))
-        if directive.detail.get("probe"):
-            for address in servers:
-                await probe_server(address, self._context.config.services)
-        return {}
+        if not directive.detail.get("probe"):
+            return {}
+        for address in servers:
+            await probe_server(address, self._context.config.services)
+        if directive.stage is Stage.VERIFY and servers:
+            await self._verify_names(servers[-1])
+        return await self._compare_names(assignment, directive, servers) if directive.stage is Stage.CHECK else {}
+
+    async def _compare_names(self, assignment: Assignment, directive: Directive, external: Sequence[Upstream]) -> Mapping[str, object]:
+        """Return the names in use that the target does not resolve. A server of another package may not let us ask."""
+        self._names_in_use = ()
+        source = directive.source
+        target = directive.target
+        component: object = self._server.component if self._server and self._server.is_running else None
+        if not isinstance(component, ComparableDns) or source == target or not (external or source.backend == target.backend):
+            return {}
+        dropped = entry_names(source) - entry_names(target)
+        rewritten = [Question(name, A) for name in sorted(rewritten_names(target) - rewritten_names(source))]
+        questions = [
+            question for question in dict.fromkeys((*rewritten, *component.questions_in_use())) if not is_covered(question.name, dropped)
+        ]
+        before = component.responder(self._context_of(assignment, source))
+        after = partial(over_udp, external[0]) if external else component.responder(self._context_of(assignment, target))
+        comparison = await compare(before, after, questions, with_root=bool(external) or _changes_upstreams(directive))
+        self._names_in_use = comparison.kept
+        return comparison.to_detail()
+
+    async def _verify_names(self, server: Upstream) -> None:
+        awaited = list(self._names_in_use)
+        async for _ in Attempts(PROBE_SECONDS, POLL_SECONDS):
+            results = await resolutions(partial(over_udp, server), awaited)
+            awaited = [question for question, result in results.items() if result is not Resolution.RESOLVED]
+            if not awaited:
+                return
+        raise SwapFailed(f"the new DNS does not resolve {enumeration([question.name for question in awaited])}; {SKIP_ADVICE}")
 
     async def _check(self, assignment: Assignment, directive: Directive) -> None:
         target = directive.target
         await call_backend(target.backend, partial(backends.check, "dns", target.backend, target.parameters))
         await rehearse_create("dns", target.backend, self._context_of(assignment, target), {})
-        if any(directive.source.settings.get(name) != target.settings.get(name) for name in ("upstreams", "resolvConf")):
+        if _changes_upstreams(directive):
             own = [*self._context.addresses, self._cluster_ip]
             upstreams = await asyncio.to_thread(configured_upstreams, assignment.config(target).services.dns, own)
             if upstreams and directive.detail.get("probe") and target.backend not in EXTERNAL_NAMES:
@@ -184,3 +220,7 @@ class DnsSwap:
         resolv_conf = settings.resolv_conf or str(self._default_resolv_conf)
         settings = replace(settings, domain=config.services.dns.domain, resolv_conf=resolv_conf)
         return replace(self._context, config=replace(config, services=replace(config.services, dns=settings)))
+
+
+def _changes_upstreams(directive: Directive) -> bool:
+    return any(directive.source.settings.get(name) != directive.target.settings.get(name) for name in ("upstreams", "resolvConf"))

@@ -9,6 +9,7 @@ import struct
 from collections.abc import Collection
 from functools import partial
 from pathlib import Path
+from typing import NamedTuple
 
 from moorings_core.config.resolv_conf import Upstream, parse_upstreams, read_resolv_conf, upstream_resolv_conf
 from moorings_core.ports.cluster import DnsConfig, ServicesConfig
@@ -21,9 +22,19 @@ AAAA = 28
 HEADER = struct.Struct(">6H")
 RECURSION_DESIRED = 0x0100
 RESPONSE = 0x8000
+TRUNCATED = 0x0200
+RCODE = 0x000F
 UPSTREAM_SECONDS = 5.0
 """How long a pod's resolver waits. Source: resolv.conf(5)"""
 MAX_RESOLV_CONF_BYTES = 1 << 16
+
+
+class Header(NamedTuple):
+    """What a probe needs of a response. answers: the number of its records."""
+
+    rcode: int
+    answers: int
+    is_truncated: bool
 
 
 def configured_upstreams(config: DnsConfig, own: Collection[str]) -> list[Upstream]:
@@ -65,11 +76,11 @@ async def probe_upstreams(servers: Collection[Upstream]) -> None:
 async def probe_server(server: Upstream, config: ServicesConfig) -> None:
     """Raise SwapFailed unless a server resolves the Service `kubernetes` by UDP and by TCP."""
     name = f"kubernetes.default.svc.{config.dns.domain.rstrip('.')}"
-    query = _query(name, AAAA if ":" in config.cidrs[0] else A)
+    query = query_for(name, AAAA if ":" in config.cidrs[0] else A)
 
     async def resolves() -> None:
-        for exchange in (_over_udp, _over_tcp):
-            if not _answer_count(query, await exchange(server, query)):
+        for exchange in (over_udp, _over_tcp):
+            if not header_of(query, await exchange(server, query)).answers:
                 raise SwapFailed("its response has no address")
 
     if failure := await probe_failure(resolves):
@@ -77,22 +88,26 @@ async def probe_server(server: Upstream, config: ServicesConfig) -> None:
 
 
 async def _responds(server: Upstream) -> None:
-    query = _query("", NS)
-    _answer_count(query, await _over_udp(server, query))
+    query = query_for("", NS)
+    header_of(query, await over_udp(server, query))
 
 
-def _query(name: str, kind: int) -> bytes:
+def query_for(name: str, kind: int) -> bytes:
+    """Return a recursive query with a random ID."""
     labels = b"".join(bytes([len(label)]) + label for label in name.encode().split(b".") if label)
     return HEADER.pack(secrets.randbits(16), RECURSION_DESIRED, 1, 0, 0, 0) + labels + struct.pack(">BHH", 0, kind, 1)
 
 
-def _answer_count(query: bytes, response: bytes) -> int:
+def header_of(query: bytes, response: bytes) -> Header:
+    """Read the response to a query. Raises SwapFailed."""
     if len(response) < HEADER.size or response[:2] != query[:2] or not HEADER.unpack_from(response)[1] & RESPONSE:
         raise SwapFailed("its response is not DNS")
-    return int(HEADER.unpack_from(response)[3])
+    _, flags, _, answers, _, _ = HEADER.unpack_from(response)
+    return Header(flags & RCODE, answers, bool(flags & TRUNCATED))
 
 
-async def _over_udp(server: Upstream, query: bytes) -> bytes:
+async def over_udp(server: Upstream, query: bytes) -> bytes:
+    """Return the header of a server's response. Raises OSError."""
     with socket.socket(socket.AF_INET6 if ":" in server[0] else socket.AF_INET, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK) as sock:
         sock.connect(server)
         sock.send(query)

@@ -1,18 +1,20 @@
 """The steps of a swap of cluster DNS."""
 
 import asyncio
+from collections.abc import Mapping
 
 from moorings_core.ports import dns
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.losses import Waiver
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Choice
-from moorings_core.swaps.directives import Stage
+from moorings_core.swaps.directives import Report, Stage
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import Steps
 
 from .kube_dns import KubeDns
+from .outside_names import name_losses
 
 MAX_PROBED = 8
 DRAIN_SECONDS = 5.0
@@ -23,7 +25,7 @@ class DnsSteps(Steps):
     """Settings change on the nodes alone. A handover to or from an external DNS also changes the Service kube-dns."""
 
     async def check(self, run: SwapRun) -> None:
-        """Refuse settings that a node can't use, and an external DNS that does not answer every node."""
+        """Refuse settings that a node can't use, and an external DNS that does not answer every node. Find the names that are lost."""
         if _is_handover(run):
             spec = await KubeDns(run.client).spec()
             ports = {(port.get("name"), port["protocol"]) for port in spec["ports"] if port["port"] == dns.PORT}
@@ -32,7 +34,8 @@ class DnsSteps(Steps):
             await run.remember(hadSelector=bool(spec.get("selector")))
         if _is_external(run.target):
             await _note_ignored_settings(run)
-        await self._probe(run, Stage.CHECK)
+        reports = await self._probe(run, Stage.CHECK)
+        await run.give_up(*name_losses(reports.values()))
         if not run.nodes.items:
             await run.note("not verified: the cluster has no nodes yet")
 
@@ -48,7 +51,7 @@ class DnsSteps(Steps):
         await self._activate(run, Stage.SWITCH, run.target)
 
     async def verify(self, run: SwapRun) -> None:
-        """Have each node resolve a Service at the target's own addresses and at the ClusterIP."""
+        """Have each node resolve a Service at the target's own addresses and at the ClusterIP, and the outside names in use."""
         await self._probe(run, Stage.VERIFY)
 
     async def retire(self, run: SwapRun) -> None:
@@ -62,10 +65,10 @@ class DnsSteps(Steps):
             await run.remember(reverted=True)
         await self._keep_only(run, Stage.DISCARD, run.source)
 
-    async def _probe(self, run: SwapRun, stage: Stage) -> None:
+    async def _probe(self, run: SwapRun, stage: Stage) -> Mapping[str, Report]:
         servers = await KubeDns(run.client).pod_servers() if _is_external(run.target) else []
         addresses = sorted((server.address, server.port) for server in servers)[:MAX_PROBED]
-        await self.on_nodes(run, stage, {"probe": Waiver.SKIP_PROBES not in run.waivers, "servers": addresses})
+        return await self.on_nodes(run, stage, {"probe": Waiver.SKIP_PROBES not in run.waivers, "servers": addresses})
 
     async def _activate(self, run: SwapRun, stage: Stage, choice: Choice) -> None:
         """The nodes' servers are never ready under the policy Cluster, where one agent's restart would cost queries of all nodes."""

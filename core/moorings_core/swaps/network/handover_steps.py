@@ -109,7 +109,7 @@ class HandoverSteps(Steps):
     async def _move(self, run: SwapRun, name: str) -> None:
         if name > run.state.get(UP_TO, ""):
             spares_replicas = run.waivers.isdisjoint((Waiver.SKIP_HEALTH_CHECK, Waiver.ALLOW_PARTITION))
-            if staying := await handover_drain.empty(run, name, spares_replicas=spares_replicas):
+            if staying := await handover_drain.empty(run, name, spares_replicas=spares_replicas, spares_jobs=True):
                 raise SwapFailed(f"{name} can't be drained: {staying}")
             await run.remember(**{UP_TO: name})
         while name not in await self.on_nodes(run, Stage.PREPARE, {UP_TO: name}):

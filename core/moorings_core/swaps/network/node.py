@@ -145,9 +145,8 @@ class NetworkSwap:
         if not pods or ROUND not in directive.detail:
             return Report()
         mtu = await _pod_mtu(pods, target)
-        if directive.stage is Stage.PREPARE:
-            return Report(detail=asdict(await self._probes.trial(directive.swap, mtu, create_transport(self._context, target))))
-        return Report(detail=asdict(await self._probes.verify(directive.swap, mtu)))
+        probe = self._probes.trial if directive.stage is Stage.PREPARE else self._probes.verify
+        return Report(detail=asdict(await probe(directive.swap, mtu, create_transport(self._context, target))))
 
     def _check(self, source: NetworkConfig, target: NetworkConfig) -> None:
         create_transport(self._context, target)

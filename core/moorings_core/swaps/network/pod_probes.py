@@ -15,12 +15,12 @@ from moorings_core.client.resources import BACKEND_SWAPS, PODS, SERVICES
 from moorings_core.client.warning_events import last_warning
 from moorings_core.config.cluster_map import NAMESPACE
 from moorings_core.ports.errors import ApiError, Conflict, NotFound, first_cause
-from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Object, is_deleting, name_of, uid_of
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Section
 from moorings_core.swaps.node_barrier import some
+from moorings_core.swaps.probing import SKIP_ADVICE
 from moorings_core.swaps.run import SwapRun
 
 LABEL = "moorings.dev/swap-probe"
@@ -29,7 +29,6 @@ POLL_SECONDS = 0.2
 START_SECONDS = 120.0
 TRAFFIC_SECONDS = 15
 ADVICE = "Check the routes, firewalls and MTU between these nodes"
-SKIP_ADVICE = f"{Waiver.SKIP_PROBES.flag} continues without this verification"
 SERVE_BULK = f'seq 30000 > /tmp/bulk && echo "$TOKEN" >> /tmp/bulk && {SERVE} || exit'
 SERVER = f"{SERVE_BULK}; {STAY}"
 

@@ -21,6 +21,7 @@ class ProbeResult:
     passed: how many peers have answered. failed: what was lost, by peer. excused: peers that lost probes before the swap, too.
     settling: for how many seconds failures may be temporary. reached: peers that answer full-size packets.
     uses_udp: the node has sent and answered UDP over the target. Agents up to 0.3.0 report neither of these two.
+    cut_off: the hosts outside the cluster that answered a pod before the swap, and do not now.
     """
 
     passed: int = 0
@@ -29,6 +30,7 @@ class ProbeResult:
     settling: float = 0.0
     reached: tuple[str, ...] = ()
     uses_udp: bool = False
+    cut_off: tuple[str, ...] = ()
 
     @classmethod
     def from_detail(cls, detail: Mapping[str, Any]) -> ProbeResult:
@@ -37,7 +39,8 @@ class ProbeResult:
             failed = {peer: str(loss)[:MAX_ERROR] for peer, loss in detail["failed"].items()}
             excused = tuple(map(str, detail["excused"]))
             reached = tuple(map(str, detail.get("reached", ())))
-            return cls(int(detail["passed"]), failed, excused, float(detail["settling"]), reached, bool(detail.get("uses_udp")))
+            cut_off = tuple(str(host)[:MAX_ERROR] for host in detail.get("cut_off", ()))
+            return cls(int(detail["passed"]), failed, excused, float(detail["settling"]), reached, bool(detail.get("uses_udp")), cut_off)
         except (KeyError, TypeError, ValueError, AttributeError, OverflowError):
             return cls()
 

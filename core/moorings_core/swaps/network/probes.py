@@ -16,11 +16,12 @@ from moorings_core.kernel import rtnetlink
 from moorings_core.network.probe_pod import Ping, ProbePod, echo, probe_addresses
 from moorings_core.network.transport_calls import CALL_SECONDS
 from moorings_core.network.transport_keeper import TransportKeeper
-from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError, Peer, StandbyTransport, Transport
+from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError, Peer, SpeaksToRouters, StandbyTransport, Transport
 from moorings_core.ports.node import NodeContext
 from moorings_core.swaps.directives import follows_directives
 
 from .probe_results import ProbeResult
+from .way_out import WayOut
 
 MAX_PEERS = 8
 SMALL_BYTES = 100
@@ -55,6 +56,8 @@ class Probes:
     def __init__(self, context: NodeContext, keeper: TransportKeeper) -> None:
         self._keeper = keeper
         self._baseline_file = context.run / "network-baseline.json"
+        self._ranges = (*context.config.network.pod_cidrs, *context.config.services.cidrs)
+        self._way_out = WayOut(context.run)
         self._pod: ProbePod | None = None
         self._may_have_routes = True
 
@@ -83,11 +86,15 @@ class Probes:
             without_udp = await self._lost({probe: ping._replace(allows_icmp=False) for probe, ping in pings.items()})
             lost = await self._lost({probe: pings[probe] for probe in without_udp})
             outcomes = dict.fromkeys(pings, BY_UDP) | {probe: probe not in lost for probe in without_udp}
+            own, peers = await self._keeper.peers()
+            nodes = [address for node in (own, *peers) for address in node.addresses]
+            await self._way_out.take_baseline(swap, await self.open(), own.pod_cidrs, [*self._ranges, *nodes])
             self._baseline_file.write_text(json.dumps({swap: list(outcomes.items())}))
 
     def forget_baseline(self) -> None:
         """A later swap may have the same name."""
         self._baseline_file.unlink(missing_ok=True)
+        self._way_out.forget_baseline()
 
     async def trial(self, swap: str, mtu: int, transport: Transport) -> ProbeResult:
         """Probe over a transport that stands by. Where it can't be tried yet, the baseline shows whether probes can verify it later."""
@@ -115,9 +122,18 @@ class Probes:
             await asyncio.to_thread(_delete_trial_routes)
             self._may_have_routes = False
 
-    async def verify(self, swap: str, mtu: int) -> ProbeResult:
-        """Probe over the active transport."""
-        return await self._result(swap, await self._planned(swap, mtu))
+    async def verify(self, swap: str, mtu: int, transport: Transport) -> ProbeResult:
+        """Probe over the active transport, and towards the outside."""
+        result = await self._result(swap, await self._planned(swap, mtu))
+        if isinstance(transport, SpeaksToRouters):  # a session with new parameters starts only at the switch
+            own, _ = await self._keeper.peers()
+            try:
+                await await_backend(transport.name, transport.require_routers(own), CALL_SECONDS)
+            except NetworkError as error:
+                await asyncio.sleep(sum(WAITS))  # as long as any failing round
+                failed = dict.fromkeys(result.reached or (own.name,), str(error)) | dict(result.failed)
+                return replace(result, failed=failed, settling=transport.settling_seconds)
+        return replace(result, cut_off=tuple(await self._way_out.cut_off(swap, await self.open())))
 
     def _baseline(self, swap: str) -> dict[Probe, bool | str] | None:
         try:

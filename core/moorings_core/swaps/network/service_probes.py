@@ -8,9 +8,10 @@ from moorings_core.client.resources import ENDPOINT_SLICES, SERVICES
 from moorings_core.ports import dns
 from moorings_core.ports.errors import Forbidden
 from moorings_core.swaps.backend_swap import SwapFailed
+from moorings_core.swaps.probing import SKIP_ADVICE
 from moorings_core.swaps.run import SwapRun
 
-from .pod_probes import SERVE_BULK, SKIP_ADVICE, download, probe_metadata, retried, script_failure, start_server
+from .pod_probes import SERVE_BULK, download, probe_metadata, retried, script_failure, start_server
 
 ENDPOINT_OF = "moorings.dev/swap-probe-service"
 DOMAIN = "$(awk '/^search/ {print $2}' /etc/resolv.conf | cut -d. -f2-)"

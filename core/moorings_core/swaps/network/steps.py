@@ -19,10 +19,11 @@ from moorings_core.ports.objects import Object, annotation_of, condition_of, is_
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.directives import MAX_ERROR, Report, Stage, follows_directives, has_agent, runs_port
 from moorings_core.swaps.node_barrier import some
+from moorings_core.swaps.probing import SKIP_ADVICE
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import Steps
 
-from .pod_probes import SKIP_ADVICE, probe, remove_probes, require_pods
+from .pod_probes import probe, remove_probes, require_pods
 from .probe_results import ROUND, UNPROBED, ProbeResult, isolated_nodes, unconfirmed_nodes
 
 FAILING_ROUNDS = 3
@@ -30,6 +31,7 @@ FAILING_ROUNDS = 3
 RETURN_SECONDS = 30.0
 """How long a node that is no longer Ready is still awaited"""
 ADVICE = "Check the firewalls, source address checks and MTU between these nodes"
+OUTSIDE_ADVICE = "A host that pods reach without masquerading needs a route back to the pods"
 
 
 class NetworkSteps(Steps):
@@ -124,12 +126,16 @@ class NetworkSteps(Steps):
             losses = {f"{node} -> {peer}": loss for node in results for peer, loss in results[node].failed.items() if peer in results}
             isolated = [] if losses else isolated_nodes(results)
             losses |= dict.fromkeys(isolated, "no full-size probe passes to any node, and none did before the swap")
+            outside = {f"{node} -> {host}" for node in results for host in results[node].cut_off}
+            losses |= dict.fromkeys(outside, "this host outside the cluster answered before the swap")
             if not losses:
                 return results
             streaks = Counter({pair: streaks[pair] + 1 for pair in losses})
             lasting = [f"{pair} ({loss})" for pair, loss in losses.items() if streaks[pair] >= FAILING_ROUNDS]
             if lasting and time.monotonic() - started >= min(run.timeout / 2, max(result.settling for result in results.values())):
                 advice = f"{ADVICE}; {SKIP_ADVICE}" if isolated else ADVICE
+                if outside.issuperset(losses):
+                    advice = f"{OUTSIDE_ADVICE}; {SKIP_ADVICE}"
                 raise SwapFailed(f"pod traffic does not pass over {run.target.backend}: {some(lasting)}. {advice}")
 
 

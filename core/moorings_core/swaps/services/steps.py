@@ -14,8 +14,9 @@ from moorings_core.ports.objects import Object, annotations_of
 from moorings_core.ports.proxy import BACKEND, ERROR, PROBE_PROXY, PROXY_NAME, SKIPPED_BY
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.directives import Report, Stage, follows_directives, runs_port
-from moorings_core.swaps.network.pod_probes import SKIP_ADVICE, on_each, remove_probes, require_pods, retried, script_failure
+from moorings_core.swaps.network.pod_probes import on_each, remove_probes, require_pods, retried, script_failure
 from moorings_core.swaps.node_barrier import some
+from moorings_core.swaps.probing import SKIP_ADVICE
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import Steps
 

@@ -2,27 +2,23 @@
 
 import asyncio
 import json
-from collections.abc import Sequence
 from importlib import import_module
 
 from moorings_core.base.component_helpers.csi_nodes import drivers_by_node
 from moorings_core.client.resources import CONFIG_MAPS, CSI_NODES, VOLUME_ATTACHMENTS
 from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.config.storage_choice import OF_CSI_DRIVER
-from moorings_core.kubernetes.controllers.framework import View
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import reason_of
-from moorings_core.ports.losses import Waiver
-from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.objects import key_of
 from moorings_core.ports.storage import is_controlled_by_server
-from moorings_core.swaps.backend_swap import SwapFailed, waivers_of
-from moorings_core.volumes.controllers.moves.preflight import Refused, check_new_volume, check_pods, is_ephemeral, source_of
-from moorings_core.volumes.planning import moves
-from moorings_core.volumes.planning.cluster_view import listed, read_view
+from moorings_core.swaps.backend_swap import SwapFailed
+from moorings_core.volumes.controllers.moves.preflight import is_ephemeral
+from moorings_core.volumes.planning.cluster_view import listed
 
 from .class_objects import find_helper
 from .class_plan import CARRIED_OVER, OF_VOLUMES
-from .drift import stale_claims
+from .drift import BoundClaim, stale_claims
 from .leftovers import drivers_with_data
 from .namespace_checks import secret_refusals
 from .server import stored_config
@@ -80,8 +76,8 @@ async def check_csi_driver(client: Client, plan: SwapPlan) -> None:
             raise SwapFailed(f"{path}.attach: volumes of {plan.provisioner} are attached and would be detached: stop their pods first")
 
 
-async def check_claims(client: Client, plan: SwapPlan) -> list[str]:
-    """Return what becomes of each claim. Raises SwapFailed if one can't move."""
+async def check_claims(client: Client, plan: SwapPlan) -> tuple[list[BoundClaim], list[str]]:
+    """Return the claims that move, and what becomes of the others. Raises SwapFailed if the moves lack a Secret."""
     stale = await stale_claims(client, plan.change.wanted, plan.old_class)
     notes = _carried_over(plan)
     moving = []
@@ -92,33 +88,11 @@ async def check_claims(client: Client, plan: SwapPlan) -> list[str]:
             notes.append(f"{key_of(bound.claim)}: is ephemeral and is not moved: the next pod gets the new backend")
         else:
             notes.append(f"{key_of(bound.claim)}: stays on the volume that `moorings volume back` returned it to")
-    claims = [bound.claim for bound in moving]
-    if claims:
+    if moving:
         await find_helper(client, plan.name, "next")
-        view = await read_view(client)
-        _require_movable(claims, plan.provisioner, view, force=Waiver.ALLOW_UNOWNED_PODS in waivers_of(plan.spec))
-        notes += moves.budget_warnings(view, [key_of(claim) for claim in claims])
-    if plan.spec.get("dryRun"):
-        notes += [f"{key_of(claim)}: moves to a new volume of class {plan.name}" for claim in claims]
-    elif missing := await secret_refusals(client, moving, plan.change.wanted):
+    if not plan.spec.get("dryRun") and (missing := await secret_refusals(client, moving, plan.change.wanted)):
         raise SwapFailed("; ".join(missing))
-    return notes
-
-
-def _require_movable(claims: Sequence[Object], driver: str, view: View, *, force: bool) -> None:
-    refusals = []
-    for claim in claims:
-        key = key_of(claim)
-        if moves.unfinished(view, key):
-            continue
-        try:
-            source = source_of(claim, key.name, view)
-            check_new_volume(claim, source["spec"]["accessModes"], driver, view)
-            check_pods(moves.users(view, key), force=force, relocates=False)
-        except Refused as refusal:
-            refusals.append(f"{key}: {refusal}")
-    if refusals:
-        raise SwapFailed("\n  ".join(refusals))
+    return moving, notes
 
 
 def _carried_over(plan: SwapPlan) -> list[str]:

@@ -4,18 +4,20 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 
+from moorings_core.base.terminal.plans import counted
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import PODS, VOLUME_MOVES
 from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Key, Object, annotation_of, key_of, labels_of, name_of, namespace_of, status_of, uid_of
+from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
-from moorings_core.volumes.controllers.moves.start import is_over
+from moorings_core.volumes.controllers.moves.start import is_over, is_queued
 from moorings_core.volumes.planning import moves
 from moorings_core.volumes.planning.claim_groups import claim_groups
 from moorings_core.volumes.planning.cluster_view import listed
-from moorings_core.volumes.volume_moves import COPYING, FAILED, GROUP, PENDING, RESUMING, SWAP, phase_of
+from moorings_core.volumes.volume_moves import COPYING, FAILED, GROUP, PENDING, PLANNED_NODE, SWAP, phase_of
 
 from .class_objects import delete_exactly
 from .drift import BoundClaim, annotate_volume
@@ -103,9 +105,13 @@ class ClassMoves:
         if uid_of(claim) in former:
             del spec["storageClassName"]
             spec["volumeName"] = former[uid_of(claim)]
-        metadata = {"labels": {SWAP: self._mark}}
-        if len(group) > 1:
-            metadata["annotations"] = {GROUP: f"{self._mark}-{group[0].name}/{len(group)}"}
+        annotations = {GROUP: f"{self._mark}-{group[0].name}/{len(group)}"} if len(group) > 1 else {}
+        if self._mark == self._run.uid:  # the plan holds only for the way forward
+            if size := self._run.state.get("sizes", {}).get(str(key_of(claim))):
+                spec["size"] = size
+            if node := self._run.state.get("plannedNodes", {}).get(str(key_of(claim))):
+                annotations[PLANNED_NODE] = node
+        metadata = {"labels": {SWAP: self._mark}, "annotations": annotations}
         try:
             return await moves.create_one(self._client, claim, spec, after, metadata)
         except ApiError as error:
@@ -131,8 +137,7 @@ class ClassMoves:
                     since = time.monotonic()
                 elif time.monotonic() - since > max(self._run.timeout, STALL_SECONDS):
                     break
-                shown = min(left, key=lambda move: (phase_of(move) == PENDING, phase_of(move) == RESUMING, claim_of(move)))
-                await self._run.waiting_for(f"the move of {claim_of(shown)} ({len(left)} left): {_message(shown)}")
+                await self._run.waiting_for(_awaited(left))
                 await asyncio.sleep(POLL_SECONDS)
             return left
         finally:
@@ -149,6 +154,12 @@ def _progress(move: Object) -> object:
     sender = status_of(move).get("sender") or {}
     is_waiting = sender.get("converged") and phase_of(move) == COPYING
     return phase_of(move), None if is_waiting else (sender.get("round"), sender.get("doneBytes"))
+
+
+def _awaited(left: Sequence[Object]) -> str:
+    """Return what each move does, apart from those that only wait for their turn."""
+    active = [move for move in left if not is_queued(move)] or left[:1]
+    return f"{counted(len(left), 'move')}: " + some([f"{claim_of(move)} ({_message(move)})" for move in active])
 
 
 def _message(move: Object) -> str:

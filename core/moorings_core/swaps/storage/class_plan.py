@@ -1,8 +1,8 @@
 """The StorageClass that an entry of `storage` asks for, beside the present one. Pure."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from moorings_core.base.component_helpers.storage_class import DEFAULT
 from moorings_core.config.storage_choice import OF_CLASS
@@ -52,11 +52,6 @@ def class_change(entry: StorageConfig, previous: StorageConfig | None, present: 
         if not parameters["class"]:
             del parameters["class"]
     return ClassChange(replace(entry, parameters=parameters), present)
-
-
-def provisioner(backend: str, parameters: Mapping[str, Any]) -> str:
-    """Return the name of a backend's CSI driver."""
-    return str(storage_objects(StorageConfig("any", backend, parameters=parameters))[0][1]["provisioner"])
 
 
 def differing_fields(one: Object, other: Object, fields: Sequence[str]) -> list[str]:

@@ -1,7 +1,7 @@
 """`moorings swap storage`: creates the BackendSwap of a class, and shows it and its moves."""
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import Any
 
@@ -14,7 +14,6 @@ from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.config.parameters import ignored, problems, uses
 from moorings_core.config.storage_choice import drivers, kept_drivers
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object, name_of, uid_of
 from moorings_core.swaps import swapping
 from moorings_core.swaps.backend_swap import Options, Phase, Spec, Status, section_of, target_of
@@ -22,11 +21,11 @@ from moorings_core.swaps.requests import create_swap, watch_swap
 from moorings_core.volumes.commands import following
 from moorings_core.volumes.commands.verbs import OLD_VOLUMES, NoSuchThing
 from moorings_core.volumes.planning.cluster_view import listed
+from moorings_core.volumes.planning.driver_set import NodeDriver
 from moorings_core.volumes.volume_moves import SWAP
 
 from .class_moves import claim_of
 from .drift import moves_have_begun
-from .driver_set import NodeDriver
 
 
 async def swap_spec(client: Client, name: str, backend: str, given: Mapping[str, Any], options: Options) -> Spec:
@@ -49,11 +48,11 @@ async def swap_spec(client: Client, name: str, backend: str, given: Mapping[str,
     return spec
 
 
-async def swap_class(client: Client, spec: Spec, report: swapping.Say, *, wait: bool) -> None:
+async def swap_class(client: Client, spec: Spec, report: swapping.Say, *, wait: bool, shown: Iterable[str] = ()) -> None:
     """Show a new swap until it has completed; without `wait`, until it is queued or moves volumes. Raises as `watch_swap`."""
     swap = await create_swap(client, spec)
     name = name_of(swap)
-    show = swapping.SwapProgress(spec, say)
+    show = swapping.SwapProgress(spec, say, shown)
     try:
         status = await watch_swap(client, swap, show, lambda status: moves_have_begun(status) or (not wait and _is_queued(status)))
         count = status.get("state", {}).get("moves", 0)
@@ -62,12 +61,8 @@ async def swap_class(client: Client, spec: Spec, report: swapping.Say, *, wait: 
         else:
             report(f"class {spec['name']} is served by {spec['backend']}; {count} volume{'' if count == 1 else 's'} to move")
         if count and wait:
-            showing = asyncio.create_task(_show_moves(client, swap))
-            try:
+            async with following.showing_all(client, f"{SWAP}={uid_of(swap)}"):
                 await watch_swap(client, swap, lambda status: None if status["phase"] == Phase.VERIFYING else show(status))
-            finally:
-                showing.cancel()
-                await asyncio.gather(showing, return_exceptions=True)
         if count:
             say(OLD_VOLUMES if wait else "`moorings volume moves` shows its progress")
     except (asyncio.CancelledError, KeyboardInterrupt):
@@ -81,13 +76,6 @@ async def swap_class(client: Client, spec: Spec, report: swapping.Say, *, wait: 
 async def moves_of(client: Client, swap: Object) -> list[Object]:
     """Return the moves that a swap has created, in their order. Raises ApiError."""
     return sorted(await listed(client, VOLUME_MOVES, labels=f"{SWAP}={uid_of(swap)}"), key=claim_of)
-
-
-async def _show_moves(client: Client, swap: Object) -> None:
-    with suppress(ApiError):  # the swap's status has the result
-        moves = await moves_of(client, swap)
-        for number, move in enumerate(moves, 1):
-            await following.follow_one(client, move, f"({number}/{len(moves)}) " if len(moves) > 1 else "")
 
 
 def _is_queued(status: Status) -> bool:

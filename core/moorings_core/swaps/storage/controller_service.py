@@ -18,8 +18,7 @@ from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver, des
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.storage import ControlledFromServer, ControllerContext
-
-from .driver_set import NodeDriver
+from moorings_core.volumes.planning.driver_set import NodeDriver
 
 START_SECONDS = 120.0
 """An SDK may take long to import on a busy machine"""

@@ -1,15 +1,17 @@
 """What the swap of a class takes from its claims, and why it could never finish. It only reads, in a command or in the server."""
 
+import json
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from moorings_core.base.component_helpers.snapshot_classes import is_generated
-from moorings_core.base.component_helpers.storage_class import asks_for_class, class_of
+from moorings_core.base.component_helpers.snapshot_classes import generated_name, is_generated
+from moorings_core.base.component_helpers.storage_class import asks_for_class, class_of, is_default
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, VOLUME_SNAPSHOT_CLASSES, VOLUME_SNAPSHOT_CONTENTS
 from moorings_core.config.backend_calls import call_backend
 from moorings_core.config.parameters import capabilities
+from moorings_core.kubernetes.controllers.framework import View
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Forbidden
 from moorings_core.ports.losses import Forecast, Loss, LossKind, ObjectName
@@ -19,15 +21,20 @@ from moorings_core.swaps.backend_swap import Spec, SwapFailed, section_of
 from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.node_barrier import some
 from moorings_core.volumes.controllers.moves.preflight import driver_of
-from moorings_core.volumes.planning.cluster_view import listed
+from moorings_core.volumes.planning.cluster_view import listed, read_view
+from moorings_core.volumes.planning.traits import DeclaredTraits
 
 from . import future_claims
+from .attach_limit import attach_limit_refusals
 from .checks import check_driver
+from .class_plan import OF_VOLUMES
 from .drift import BoundClaim, bound_claims, is_stale
 from .former_classes import StorageInventory, former_suffix
+from .move_forecast import declared_traits, move_forecast
 from .namespace_checks import quota_refusals, secret_refusals
 from .origin import read_origin
 from .swap_plan import SwapPlan
+from .write_access import write_access
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,9 +64,11 @@ class ClassSwap:
     def drops(self, capability: Capability) -> bool:
         return self.after.lacks(capability) and not self.before.lacks(capability)
 
+    def is_of_class(self, claim: Object) -> bool:
+        return class_of(claim) == self.plan.name if asks_for_class(claim) else self.plan.entry.default
+
     def stops_serving(self, claim: Object) -> bool:
-        is_of_class = class_of(claim) == self.plan.name if asks_for_class(claim) else self.plan.entry.default
-        return self.plan.old_class is not None and is_of_class and any(map(self.drops, _needs(claim)))
+        return self.plan.old_class is not None and self.is_of_class(claim) and any(map(self.drops, _needs(claim)))
 
 
 async def forecast(client: Client, spec: Spec, source: Choice, target: Choice) -> Forecast:
@@ -74,11 +83,20 @@ async def forecast(client: Client, spec: Spec, source: Choice, target: Choice) -
         result = await _of_removal(client, plan, bound, claims)
     else:
         result = await _of_change(client, await _read_swap(client, plan, source, bound), claims)
-    return Forecast([loss for loss in result.losses if loss.objects], result.refusals, [*result.notes, *_old_snapshots(plan, inventory)])
+    losses = list(result.losses)
+    if _ends_default(plan, inventory):
+        losses += await future_claims.losses(client, claims, lambda claim: not asks_for_class(claim), future_claims.NO_DEFAULT)
+    return Forecast([loss for loss in losses if loss.objects], result.refusals, [*_old_snapshots(plan, inventory), *result.notes])
+
+
+def _ends_default(plan: SwapPlan, inventory: StorageInventory) -> bool:
+    defaults = [name for name, storage_class in inventory.classes.items() if is_default(storage_class)]
+    return defaults == [plan.name] and (plan.removes or not plan.entry.default)
 
 
 async def _of_removal(client: Client, plan: SwapPlan, bound: Sequence[BoundClaim], claims: Sequence[Object]) -> Forecast:
-    advice = "they keep their data but can't grow, until `moorings volume move --class` gives them another class"
+    limits = f"can't grow or use the VolumeSnapshotClass {generated_name(plan.name)}"
+    advice = f"they keep their data but {limits}; `moorings volume move --class` gives them another class"
     future = await future_claims.losses(client, claims, lambda claim: class_of(claim) == plan.name, f"class {plan.name} is removed")
     return Forecast([Loss(LossKind.CLASS, "the class of", _names(bound), advice), *future])
 
@@ -88,17 +106,42 @@ async def _of_change(client: Client, swap: ClassSwap, claims: Sequence[Object]) 
     losses = [*_lost_snapshots(swap), *_lost_growth(swap), *_lost_encryption(swap)]
     if dropped := list(filter(swap.drops, (Capability.BLOCK_VOLUMES, Capability.SHARED_VOLUMES))):
         losses += await future_claims.losses(client, claims, swap.stops_serving, f"{plan.target.backend} has no {' or '.join(dropped)}")
-    refusals = list(_unsupported(swap))
+    refusals = [*_unsupported(swap), *await attach_limit_refusals(client, plan)]
     try:
         await check_driver(client, plan)
     except SwapFailed as refusal:
         refusals.insert(0, str(refusal))
     notes = [*_move_notes(swap), *_reclaim_notes(swap)]
-    if not swap.moving:
-        return Forecast(losses, refusals, notes)
-    refusals += await quota_refusals(client, swap.moving, plan.name)
-    secrets = await _of_secrets(client, swap)
-    return Forecast(losses, [*refusals, *secrets.refusals], [*notes, *secrets.notes])
+    closes_roots = await _closes_roots(plan)
+    view = await read_view(client) if swap.moving or closes_roots else View({})
+    parts = [Forecast(losses, refusals, [*_manifest_notes(plan), *notes])]
+    if closes_roots:
+        parts.append(write_access(view, swap.is_of_class))
+    if swap.moving:
+        parts += [Forecast(refusals=await quota_refusals(client, swap.moving, plan.name)), await _of_secrets(client, swap)]
+    if swap.moving and not refusals:
+        parts.append(await move_forecast(view, plan, [key_of(each.claim) for each in swap.moving]))
+    return Forecast(
+        [loss for part in parts for loss in part.losses],
+        [refusal for part in parts for refusal in part.refusals],
+        [note for part in parts for note in part.notes],
+    )
+
+
+async def _closes_roots(plan: SwapPlan) -> bool:
+    """Whether any user could write to a new volume so far, and only root can afterwards."""
+    before = await DeclaredTraits(plan.old_drivers).of_class(plan.old_class) if plan.old_class else None
+    after = await declared_traits(plan).of_class(plan.change.wanted)
+    return before is not None and after is not None and before.is_open and not after.is_open
+
+
+def _manifest_notes(plan: SwapPlan) -> Iterator[str]:
+    if plan.old_entry is None and plan.change.differs(OF_VOLUMES):
+        parameters = json.dumps(plan.change.wanted["parameters"], sort_keys=True)
+        yield (
+            f"class {plan.name} was not made by the cluster file, and its manifest will no longer apply: "
+            f"give it the provisioner {plan.provisioner} and the parameters {parameters}"
+        )
 
 
 async def _of_secrets(client: Client, swap: ClassSwap) -> Forecast:

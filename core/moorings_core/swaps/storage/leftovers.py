@@ -22,10 +22,10 @@ from moorings_core.swaps import stored_file
 from moorings_core.swaps.directives import directive_of
 from moorings_core.volumes.controllers.moves.preflight import driver_of
 from moorings_core.volumes.planning.cluster_view import listed
+from moorings_core.volumes.planning.driver_set import DriverSet, running, to_keep
 
 from .class_objects import FORMER_CLASS, delete_exactly, find
 from .drift import volumes_of
-from .driver_set import DriverSet, running, to_keep
 from .former_classes import StorageInventory
 
 DELETION_SECONDS = 30.0

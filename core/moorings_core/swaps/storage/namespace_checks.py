@@ -1,7 +1,7 @@
 """What the namespaces of claims must offer to their moves: quota, and the Secrets of the new class."""
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from moorings_core.base.component_helpers import csi_secrets
 from moorings_core.base.component_helpers.class_secrets import missing_secret_advice
@@ -22,13 +22,18 @@ from .drift import BoundClaim
 CALLS_OF_MOVE = (csi_secrets.PROVISIONER, "controller-publish", "node-stage", "node-publish")
 MAX_SINGLE_READS = 10
 """More Secrets than this are looked up in one list"""
+Requests = Collection[tuple[str, str | None]]
+"""The sizes and VolumeAttributesClasses of new volumes"""
 
 
-async def quota_refusals(client: Client, moving: Sequence[BoundClaim], class_name: str) -> list[str]:
-    """Return the quotas that have no room for one move's claim and pod. Raises ApiError."""
-    by_namespace = defaultdict(list)
-    for bound in moving:
-        by_namespace[key_of(bound.claim).namespace].append(bound)
+async def quota_refusals(
+    client: Client, moving: Sequence[BoundClaim], class_name: str, sizes: Mapping[Key, str] | None = None
+) -> list[str]:
+    """Return the quotas that have no room for one move's claim and pod. sizes: of the claims that grow. Raises ApiError."""
+    by_namespace = defaultdict(set)
+    for claim, volume in moving:
+        size = (sizes or {}).get(key_of(claim)) or least_size(claim, volume)
+        by_namespace[key_of(claim).namespace].add((size, claim["spec"].get("volumeAttributesClassName")))
     # A running move or backup gives its share of a quota back.
     busy = {key_of(claim).namespace for claim in await listed(client, PERSISTENT_VOLUME_CLAIMS, labels=MOVE)}
     refusals = []
@@ -43,9 +48,9 @@ async def quota_refusals(client: Client, moving: Sequence[BoundClaim], class_nam
     return refusals
 
 
-def _shortages(quota: Object, moving: Sequence[BoundClaim], class_name: str) -> list[str]:
+def _shortages(quota: Object, requests: Requests, class_name: str) -> list[str]:
     used = parse_resources(status_of(quota).get("used"))
-    usages = list(_usages(quota, moving, class_name))
+    usages = list(_usages(quota, requests, class_name))
     shortages = []
     for name, limit in sorted(parse_resources(quota["spec"].get("hard")).items()):
         if amounts := [usage[name] for usage in usages if name in usage]:
@@ -55,9 +60,9 @@ def _shortages(quota: Object, moving: Sequence[BoundClaim], class_name: str) -> 
     return shortages
 
 
-def _usages(quota: Object, moving: Sequence[BoundClaim], class_name: str) -> Iterator[ResourceList]:
+def _usages(quota: Object, requests: Requests, class_name: str) -> Iterator[ResourceList]:
     objects = [(PODS, mover_pod({}, "", ()))]
-    for size, attributes in {(least_size(claim, volume), claim["spec"].get("volumeAttributesClassName")) for claim, volume in moving}:
+    for size, attributes in requests:
         spec = {"storageClassName": class_name, "volumeAttributesClassName": attributes, "resources": {"requests": {"storage": size}}}
         objects.append((PERSISTENT_VOLUME_CLAIMS, {"metadata": {}, "spec": spec}))
     for resource, obj in objects:

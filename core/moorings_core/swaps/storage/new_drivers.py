@@ -17,8 +17,7 @@ from moorings_core.swaps.directives import has_agent
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.requests import SwapRefused
 from moorings_core.volumes.planning.cluster_view import listed
-
-from .class_plan import provisioner
+from moorings_core.volumes.planning.driver_set import provisioner
 
 POLL_SECONDS = 0.2
 

@@ -9,11 +9,23 @@ from moorings_core.config.passwords import extract_passwords
 from moorings_core.config.storage_choice import kept_drivers
 from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.ports.client import Client
+from moorings_core.ports.objects import name_of
 from moorings_core.swaps.choice import Choice, config_of
+from moorings_core.volumes.planning.cluster_view import listed
+from moorings_core.volumes.planning.driver_set import provisioner, running
 
 from .class_objects import as_manifest, find
-from .class_plan import provisioner
 from .swap_plan import Origin
+
+
+async def backend_outside_file(client: Client, name: str) -> str:
+    """Return the backend of a class that the cluster file lacks, or else its provisioner; "" if there is no such class. Raises ApiError."""
+    live = next((each for each in await listed(client, STORAGE_CLASSES) if name_of(each) == name), None)  # a role may lack `get`
+    if live is None:
+        return ""
+    stored = await client.get(CONFIG_MAPS, NAME, NAMESPACE)
+    driver = running(config_of(stored["data"][FILE]).storage, kept_drivers(stored)).get(live["provisioner"])
+    return driver.backend if driver else str(live["provisioner"])
 
 
 async def read_origin(client: Client, name: str, target: Choice) -> Origin:

@@ -34,8 +34,7 @@ from moorings_core.ports.server import ServerContext
 from moorings_core.ports.storage import IN_SERVER, SIDECARS, is_controlled_by_server
 from moorings_core.swaps.choice import config_of
 from moorings_core.swaps.follower import SwapFollower
-
-from .driver_set import NodeDriver, running
+from moorings_core.volumes.planning.driver_set import NodeDriver, running
 
 if TYPE_CHECKING:
     from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver

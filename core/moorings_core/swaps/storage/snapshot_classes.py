@@ -32,10 +32,10 @@ from moorings_core.ports.cluster import StorageConfig
 from moorings_core.ports.errors import AlreadyExists, NotFound
 from moorings_core.ports.objects import Object, Resource, annotation_of, annotations_of, name_of
 from moorings_core.ports.parameters import Capability
+from moorings_core.volumes.planning.driver_set import NodeDriver, driver_of_entry, running
 
 from .class_objects import delete_exactly
 from .class_plan import differing_fields
-from .driver_set import NodeDriver, driver_of_entry, running
 from .server import stored_config
 
 log = get_logger(__name__)

@@ -7,11 +7,13 @@ and the class stays: to return the others would restart healthy pods a second ti
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from functools import partial
 
+from moorings_core.base.command_errors import SwapTimeout
+from moorings_core.base.terminal.plans import counted
 from moorings_core.client.resources import CSI_DRIVERS
 from moorings_core.config import load_text, with_storage
 from moorings_core.ports.objects import Object, annotation_of, key_of, name_of
@@ -23,6 +25,7 @@ from moorings_core.swaps.health import confirm_health
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import CLEANUP_SECONDS, Steps
+from moorings_core.volumes.planning.driver_set import provisioner
 from moorings_core.volumes.volume_moves import FORMER_OF, RETURNED, SWAP, is_former
 
 from . import checks, new_drivers, trial
@@ -37,7 +40,8 @@ from .class_objects import (
     put_helper,
     remove_class,
 )
-from .class_plan import OF_VOLUMES, provisioner
+from .class_plan import OF_VOLUMES
+from .data_check import check_data
 from .drift import BoundClaim, note_parameters, stale_claims, volumes_of
 from .former_classes import StorageInventory, former_suffix
 from .leftovers import await_deletions, drivers_with_data, drop_unused_drivers, pin_drivers
@@ -63,9 +67,11 @@ class StorageSteps(Steps):
             return
         await checks.check_csi_driver(run.client, plan)
         await checks.check_controller(run.client, plan)
-        await run.note(*await checks.check_claims(run.client, plan))
+        moving, notes = await checks.check_claims(run.client, plan)
+        await run.note(*notes)
         parameters = {**plan.driver.parameters, **plan.entry.parameters}
         await self.on_nodes(run, Stage.CHECK, {"parameters": parameters, "reconfigures": plan.reconfigures_driver})
+        await check_data(run, plan, moving)
 
     async def prepare(self, run: SwapRun) -> None:
         """Run the target's driver on all nodes, and try it."""
@@ -103,9 +109,10 @@ class StorageSteps(Steps):
             return
         await run.extend(MOVING_SECONDS)
         forward = ClassMoves(run, run.uid)
-        problems = some(await forward.complete(partial(_left_behind, run, plan), {}), "; ")
+        await _await_capacities(run, plan)
+        problems = _listing(await forward.complete(partial(_left_behind, run, plan), {}))
         if problems and not await forward.has_switched_any():
-            raise SwapFailed(problems)
+            raise SwapFailed(f"{problems}\n`moorings volume moves` has the details")
         await run.remember(problems=problems)
 
     async def retire(self, run: SwapRun) -> None:
@@ -114,7 +121,7 @@ class StorageSteps(Steps):
             await drop_unused_drivers(run.client, run.name)
             await self.on_nodes(run, Stage.RETIRE)
         if problems := run.state.get("problems"):
-            raise SwapFailed(f"{problems}. See `moorings volume moves`; repeat the swap to move the remaining volumes")
+            raise SwapFailed(f"{problems}\n`moorings volume moves` has the details; repeat the swap to move the remaining volumes")
 
     async def confirm(self, run: SwapRun) -> None:
         """A workload may have recovered only because its user has returned it to the old volume."""
@@ -140,7 +147,7 @@ class StorageSteps(Steps):
             await _restore_drivers(run, plan)
             await self.on_nodes(run, Stage.DISCARD)
         if problems:
-            raise SwapFailed(f"{some(problems, '; ')}. Swap class {plan.name} to its current backend to move the remaining volumes")
+            raise SwapFailed(f"{_listing(problems)}\nswap class {plan.name} to its current backend to move the remaining volumes")
 
     def earlier_release(self, run: SwapRun, stage: Stage, node: Object) -> Report | None:
         """Such agents run the pinned drivers, one per backend, and show them in their CSINodes. They grow no pool."""
@@ -154,6 +161,18 @@ class StorageSteps(Steps):
 async def _left_behind(run: SwapRun, plan: SwapPlan) -> list[BoundClaim]:
     stale = await stale_claims(run.client, plan.change.wanted, None)
     return [bound for bound in stale if bound.is_movable(returned=plan.moves_returned_volumes)]
+
+
+async def _await_capacities(run: SwapRun, plan: SwapPlan) -> None:
+    """The class is only a moment old, and a move would report that it has no capacity. If that lasts, the move says so."""
+    if "moves" not in run.state and await _left_behind(run, plan):
+        with suppress(SwapTimeout):
+            await new_drivers.capacities_published(run.client, plan.change.wanted, run.timeout)
+
+
+def _listing(problems: Sequence[str]) -> str:
+    """Return a heading, and a line for each of the first problems."""
+    return f"{counted(len(problems), 'volume')} did not move:\n  " + some(problems, "\n  ") if problems else ""
 
 
 def _plan(run: SwapRun) -> SwapPlan:

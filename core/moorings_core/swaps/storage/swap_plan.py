@@ -12,9 +12,9 @@ from moorings_core.ports.cluster import StorageConfig
 from moorings_core.ports.objects import Object
 from moorings_core.swaps.backend_swap import Spec
 from moorings_core.swaps.choice import Choice
+from moorings_core.volumes.planning.driver_set import DriverSet, NodeDriver, driver_of_entry, provisioner, running
 
-from .class_plan import OF_VOLUMES, ClassChange, class_change, provisioner
-from .driver_set import DriverSet, NodeDriver, driver_of_entry, running
+from .class_plan import OF_VOLUMES, ClassChange, class_change
 
 
 class Origin(TypedDict):

@@ -1,6 +1,7 @@
 """Tries the new class under another name before it replaces the old one: room for every volume, and a real volume of each kind."""
 
 import asyncio
+import re
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
@@ -11,6 +12,7 @@ from moorings_core.client.resources import (
     CSI_DRIVERS,
     CSI_STORAGE_CAPACITIES,
     EVENTS,
+    NODES,
     PERSISTENT_VOLUME_CLAIMS,
     STORAGE_CLASSES,
 )
@@ -35,12 +37,14 @@ from moorings_core.swaps.run import SwapRun
 from moorings_core.volumes.controllers.moves.preflight import Refused
 from moorings_core.volumes.planning import moves
 from moorings_core.volumes.planning.cluster_view import listed, read_view
+from moorings_core.volumes.planning.placement_losses import placement_losses
 
 from . import new_drivers
 from .class_moves import move_spec
 from .class_objects import delete_exactly, delete_helper, find, put_helper
 from .drift import stale_claims
 from .leftovers import await_deletions
+from .move_forecast import declared_traits
 from .swap_plan import SwapPlan
 
 POLL_SECONDS = 0.1
@@ -48,6 +52,8 @@ VOLUME_SECONDS = 300.0
 """Clouds may take minutes to create and delete a disk"""
 MAX_TRIALS = 32
 """Further namespaces get no trial of their own, because the swap's status lists the trials"""
+INVALID_REQUEST = re.compile(r"CreateVolume: INVALID_ARGUMENT|code = InvalidArgument")
+"""In an event of our provisioner or upstream's. Source: the CSI specification's error scheme, by which no retry can succeed"""
 
 
 class TrialVolume(NamedTuple):
@@ -73,7 +79,8 @@ async def try_class(run: SwapRun, plan: SwapPlan) -> None:
         claims = [key_of(bound.claim) for bound in stale if bound.is_movable(returned=plan.moves_returned_volumes)]
         if claims and (planned := await _plan_moves(run, plan, claims)):
             await run.note(*(str(move._replace(spec=move_spec(run))) for move in planned))
-            await run.remember(trials=[volume._asdict() for volume in distinct(map(_volume_of, planned))])
+            chosen = {str(key_of(move.claim)): move.plan.target_node for move in planned if move.plan.is_confining}
+            await run.remember(trials=[volume._asdict() for volume in distinct(map(_volume_of, planned))], plannedNodes=chosen)
     while trials := run.state.get("trials"):
         await run.extend(VOLUME_SECONDS)
         claim = _claim_for(run, TrialVolume(**trials[0]), len(trials))
@@ -126,11 +133,15 @@ async def _plan_moves(run: SwapRun, plan: SwapPlan, claims: Sequence[Key]) -> li
     try:
         present = {key_of(claim) for claim in view.all(PERSISTENT_VOLUME_CLAIMS) if not is_deleting(claim)}
         idle = [key for key in claims if key in present and not moves.unfinished(view, key)]
-        planned = await asyncio.to_thread(moves.plan, view, idle, move_spec(run) | {"storageClassName": name})
+        planned = await asyncio.to_thread(moves.plan, view, idle, move_spec(run) | {"storageClassName": name}, run.state.get("sizes"))
         await moves.require_schedulable(run.client, planned)
     except Refused as refusal:
         reasons = str(refusal).removeprefix(moves.UNCHANGED).strip()
         raise SwapFailed(reasons.replace(name, f"{plan.name} on {plan.target.backend}")) from None
+    # A driver that declares nothing shows only now whether its volumes are local.
+    losses = await placement_losses(planned, [name_of(node) for node in view.all(NODES)], declared_traits(plan))
+    if refusals := [loss.refusal for loss in losses if not loss.is_allowed(run.waivers)]:
+        raise SwapFailed("\n".join(refusals))
     return planned
 
 
@@ -196,7 +207,8 @@ async def _provision(run: SwapRun, wanted: Object) -> None:
             return
         about = f"involvedObject.name={name_of(claim)},type=Warning"
         events = (await run.client.list(EVENTS, namespace_of(claim), fields=about)).items
-        if events and not annotation_of(claim, SELECTED_NODE):  # how provisioners give a claim back
+        is_given_back = not annotation_of(claim, SELECTED_NODE)
+        if events and (is_given_back or INVALID_REQUEST.search(events[-1]["message"])):
             raise SwapFailed(f"{run.target.backend} has refused {subject}: {events[-1]['message']}")
         await run.waiting_for(f"{subject}: {events[-1]['message']}" if events else subject)
         await asyncio.sleep(POLL_SECONDS)

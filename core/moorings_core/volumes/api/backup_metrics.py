@@ -10,7 +10,9 @@ from prometheus_client.registry import Collector
 
 from moorings_core.base.component_helpers.volume_marks import GROUP
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
+from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.ports.objects import Key, Object, key_of, status_of
+from moorings_core.volumes import cluster_backups
 
 PREFIX = "moorings_volume_backup"
 
@@ -34,6 +36,13 @@ class VolumeBackupCollector(Collector):
         for key, status in self._statuses("backuprepositories"):
             damaged.add_metric(key, status.get("damaged", 0))
         yield from (success, overdue, damaged)
+        stored = self._cache.collection("", "configmaps").get(Key(cluster_backups.NAMESPACE, cluster_backups.NAME))
+        if stored is not None:
+            completed = timestamps.parse(cluster_backups.BackupRecord.of(stored.object).completed)
+            text = "When the last complete backup of the cluster was taken; 0 if never"
+            yield GaugeMetricFamily(
+                "moorings_cluster_backup_last_success_timestamp_seconds", text, completed.timestamp() if completed else 0
+            )
 
     def _statuses(self, plural: str) -> list[tuple[Key, Object]]:
         objects = (stored.object for stored in self._cache.collection(GROUP, plural).select(""))

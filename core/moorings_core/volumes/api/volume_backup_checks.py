@@ -26,7 +26,7 @@ def is_mover_of_cluster(cache: WatchCache, a: Attributes) -> bool:
 def check_repository(cluster: ClusterView, a: Attributes) -> None:
     """Refuse a bad address, and S3 without keys: restic would look for the node's own. Raises Forbidden."""
     spec = a.new["spec"]
-    if problem := backups.address_problem(spec["url"], spec.get("endpoint", "")):
+    if problem := backups.address_problem(spec["url"], spec.get("endpoint", ""), has_relay=backups.is_relayed(a.new)):
         raise a.forbidden(problem)
     if not backups.is_directory(spec["url"]) and not spec.get("credentialsSecretName"):
         raise a.forbidden("a repository in S3 needs spec.credentialsSecretName: the credentials of nodes are never used")

@@ -44,6 +44,8 @@ class VolumeBackupGuard:
         spec = repository["spec"]
         if backups.is_directory(spec["url"]) or spec.get("endpoint", "") not in ("", *backups.PUBLIC_ENDPOINTS):
             yield "a repository in a directory or at a private endpoint", Attributes(self.user, NODE_ACCESS, GROUP, REPOSITORIES)
+        if backups.is_relayed(repository):
+            yield "a repository with the servers' identity", Attributes(self.user, NODE_ACCESS, GROUP, REPOSITORIES)
         yield from self._of_secrets(repository)
 
     def _of_use(self, resource: Resource, obj: Object) -> Iterator[tuple[str, Attributes]]:

@@ -40,6 +40,7 @@ def _spec() -> Object:
         "readAll": about(BOOLEAN, "Default true: every byte is compared while the pods are held. False trusts changed block tracking."),
         "force": about(BOOLEAN, "The containers of pods without a controller are restarted, too."),
         "keepSeconds": about(INTEGER | {"minimum": 0, "maximum": 1 << 32}, "Until the old volume is forgotten, from completion on."),
+        "dryRun": about(BOOLEAN, "Nothing moves: the claim's files are only counted, in status.sender.contents."),
         "after": about(TEXT, "NAMESPACE/NAME of a move that has to end first, unless the pods of another namespace hold it up."),
     }
     return structure(fields, required=["claimName"]) | {"x-kubernetes-validations": [rule("self == oldSelf", "Value is immutable")]}
@@ -53,6 +54,7 @@ def _status() -> Object:
         **dict.fromkeys(("firstCopyMilliseconds", "firstRoundMilliseconds", "finalRoundMilliseconds"), INTEGER),
         **dict.fromkeys(("verifying", "converged", "tracked", "failed"), BOOLEAN),
         "sockets": _list(TEXT, 21),
+        "contents": structure(dict.fromkeys(("data", "padding", "inodes", "directories", "names"), INTEGER)),
     }
     return structure(
         {

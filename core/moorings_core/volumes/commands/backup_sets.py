@@ -26,19 +26,24 @@ async def back_up_set(
     live: bool = False,
     max_pause: int | None = None,
     is_whole: bool = False,
+    set_id: str = "",
+    sample_percent: int = 0,
 ) -> list[BackupEntry]:
     """Back up claims as one set, and return its backups. is_whole: they are all of the namespace. Raises BackupError, ApiError."""
     spec = repository_fields(repository, namespace) | ({"live": True} if live else {})
     spec |= {"maxPauseSeconds": max_pause} if max_pause else {}
-    tasks = await create_set(client, claims, {"namespace": namespace}, spec, is_whole=is_whole)
+    spec |= {"samplePercent": sample_percent} if sample_percent else {}
+    tasks = await create_set(client, claims, {"namespace": namespace}, spec, is_whole=is_whole, set_id=set_id)
     return [report["backups"][0] for report in await follow_all(client, tasks)]
 
 
-async def create_set(client: Client, claims: Sequence[str], metadata: Object, spec: Object, *, is_whole: bool) -> list[Object]:
+async def create_set(
+    client: Client, claims: Sequence[str], metadata: Object, spec: Object, *, is_whole: bool, set_id: str = ""
+) -> list[Object]:
     """Create the VolumeBackups of a set. None begins before all exist. Raises BackupError, ApiError."""
     if problem := backup_sets.size_problem(claims):
         raise BackupError(f"namespace {metadata['namespace']}: {problem}")
-    set_id = secrets.token_hex(backup_sets.SET_ID_DIGITS // 2)
+    set_id = set_id or secrets.token_hex(backup_sets.SET_ID_DIGITS // 2)
     return [await create(client, member) for member in backup_sets.members(set_id, claims, metadata, spec, is_whole=is_whole)]
 
 

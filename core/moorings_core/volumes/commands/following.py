@@ -3,20 +3,26 @@
 import asyncio
 import shutil
 import sys
-from collections.abc import Sequence
+import time
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager, suppress
 from fractions import Fraction
 
 from moorings_core.base.terminal.output import Row
 from moorings_core.base.terminal.progress import CLEAR_LINE, say
 from moorings_core.client.resources import EVENTS, PERSISTENT_VOLUME_CLAIMS, VOLUME_MOVES
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import MooringsError, NotFound, ServerTimeout, ServiceUnavailable
+from moorings_core.ports.errors import ApiError, MooringsError, NotFound, ServerTimeout, ServiceUnavailable
 from moorings_core.ports.objects import Object, name_of, namespace_of, resource_version_of, status_of, uid_of
-from moorings_core.volumes.controllers.moves.start import is_over
+from moorings_core.volumes.controllers.moves.start import is_over, is_queued
 from moorings_core.volumes.controllers.moves.state import NEW, own_name
+from moorings_core.volumes.planning.cluster_view import listed
 from moorings_core.volumes.volume_moves import COMPLETED, COPYING, FAILED, HOLDING, PROVISIONING, phase_of
 
 POLL_SECONDS = 0.2
+SLOWEST_POLL_SECONDS = 5.0
+"""A long list of moves is read less often. A watch would need a right that the role for swaps lacks"""
+OVER = "over"
 BAR_WIDTH = 20
 COLUMNS = ("namespace", "claim", "phase", "progress", "left", "message")
 
@@ -83,6 +89,56 @@ async def follow(client: Client, moves: Sequence[Object]) -> None:
         raise MoveFailed("\n  ".join(failures))
 
 
+@asynccontextmanager
+async def showing_all(client: Client, labels: str) -> AsyncIterator[None]:
+    """Show all moves with some labels during the block: a line for each change, and on a terminal the progress of their copies."""
+    said: dict[str, str] = {}
+
+    async def show_changes() -> None:
+        moves = sorted(await listed(client, VOLUME_MOVES, labels=labels), key=lambda move: (namespace_of(move), move["spec"]["claimName"]))
+        rows = []
+        for number, move in enumerate(moves, 1):
+            if is_queued(move) or said.get(uid_of(move)) == OVER:
+                continue
+            rows.append(row(move, await driver_says(client, move)))
+            line = _line(rows[-1])
+            if said.get(uid_of(move)) != line:
+                _say(f"({number}/{len(moves)}) {line}" if len(moves) > 1 else line)
+            said[uid_of(move)] = OVER if is_over(move) else line
+        _draw("; ".join(f"{each['claim']} {each['progress']}, {each['left']} left" for each in rows if each["progress"]))
+
+    async def keep_showing() -> None:
+        while True:
+            began = time.monotonic()
+            with suppress(ApiError):  # the caller learns the result in another way
+                await show_changes()
+            await asyncio.sleep(max(POLL_SECONDS, min(10 * (time.monotonic() - began), SLOWEST_POLL_SECONDS)))
+
+    showing = asyncio.create_task(keep_showing())
+    try:
+        yield
+    finally:
+        showing.cancel()
+        await asyncio.gather(showing, return_exceptions=True)
+    with suppress(ApiError):
+        await show_changes()
+
+
+def _line(shown: Row) -> str:
+    line = f"{shown['namespace']}/{shown['claim']}: {shown['phase']}"
+    return f"{line}: {shown['message']}" if shown["message"] else line
+
+
+def _say(line: str) -> None:
+    say(f"{CLEAR_LINE if sys.stderr.isatty() else ''}{line}")
+
+
+def _draw(progress: str) -> None:
+    if progress and sys.stderr.isatty():
+        sys.stderr.write(f"{CLEAR_LINE}{progress}"[: shutil.get_terminal_size().columns])
+        sys.stderr.flush()
+
+
 async def _read_back(client: Client, last: Row) -> str:
     """Return what is wrong with the claim of a move that has ended, or ""."""
     try:
@@ -110,12 +166,10 @@ async def follow_one(client: Client, move: Object, counted: str) -> Row:
             return shown if shown["phase"] == COMPLETED else shown | {"phase": FAILED, "message": "the move was cancelled"}
         except (ServiceUnavailable, ServerTimeout) as error:
             shown |= {"message": f"waits for the API server: {error}"}
-        line = f"{counted}{shown['namespace']}/{shown['claim']}: {shown['phase']}"
-        if said != (said := f"{line}: {shown['message']}" if shown["message"] else line):
-            say(f"{CLEAR_LINE if sys.stderr.isatty() else ''}{said}")
+        if said != (said := f"{counted}{_line(shown)}"):
+            _say(said)
         if is_over(move):
             return shown
-        if shown["progress"] and sys.stderr.isatty():
-            sys.stderr.write(f"{CLEAR_LINE}{shown['progress']}, {shown['left']} left"[: shutil.get_terminal_size().columns])
-            sys.stderr.flush()
+        if shown["progress"]:
+            _draw(f"{shown['progress']}, {shown['left']} left")
         await asyncio.sleep(POLL_SECONDS)

@@ -7,7 +7,7 @@ import re
 import secrets
 import ssl
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from moorings_core.base import atomic_files, text_files
@@ -17,7 +17,7 @@ from moorings_core.base.terminal.progress import say
 from moorings_core.client.resources import BACKUP_REPOSITORIES, SECRETS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, ApiError, Forbidden, MooringsError, NotFound
-from moorings_core.ports.objects import Object, Resource, name_of, namespace_of, resource_version_of, status_of, uid_of
+from moorings_core.ports.objects import Object, Resource, annotation_of, name_of, namespace_of, resource_version_of, status_of, uid_of
 from moorings_core.volumes import volume_backups as backups
 from moorings_core.volumes.copier.backups.job import Repository
 
@@ -49,6 +49,11 @@ class Address:
     def is_name(self) -> bool:
         return not re.search("[/:]", self.location)
 
+    @property
+    def is_relayed(self) -> bool:
+        """Whether nodes reach it through a server, and other machines with their own credentials of the cloud."""
+        return self.credentials_secret == backups.RELAY_SECRET.name
+
 
 async def repositories_of(client: Client, namespace: str) -> list[Object]:
     """Return the BackupRepositories of a namespace. Raises BackupError, ApiError."""
@@ -67,7 +72,7 @@ async def connect(client: Client, namespace: str, address: Address, *, may_creat
     known = await repositories_of(client, namespace)
     if address.is_name:
         return _named(known, namespace, address.location)
-    if problem := backups.address_problem(address.url, address.endpoint) or _options_problem(address):
+    if problem := _problem(address):
         raise BackupError(problem)
     same = [each for each in known if each["spec"]["url"] == address.url and address.endpoint in ("", each["spec"].get("endpoint"))]
     if len(same) > 1:
@@ -91,10 +96,22 @@ async def disconnect_unopened(client: Client, repository: Object) -> None:
         if not status_of(current).get("id") and name == _name(current["spec"]["url"], current["spec"].get("endpoint", "")):
             await client.delete(BACKUP_REPOSITORIES, name, namespace, version=resource_version_of(current))
             for secret in backups.secret_names(current):
-                with suppress(NotFound):
-                    metadata = (await client.get(SECRETS, secret, namespace))["metadata"]
-                    if (metadata.get("annotations") or {}).get(CREATED_FOR) == uid_of(current):
-                        await client.delete(SECRETS, secret, namespace, uid=metadata["uid"])
+                await _delete_secret_of(client, current, secret)
+
+
+async def disconnect(client: Client, repository: Object) -> None:
+    """Remove a BackupRepository, with the keys that `connect` has stored for it. Its password stays. Raises ApiError."""
+    name, namespace = name_of(repository), namespace_of(repository)
+    with suppress(NotFound):
+        await client.delete(BACKUP_REPOSITORIES, name, namespace, uid=uid_of(repository))
+        await _delete_secret_of(client, repository, f"{name}-credentials")
+
+
+async def _delete_secret_of(client: Client, repository: Object, name: str) -> None:
+    with suppress(NotFound):
+        secret = await client.get(SECRETS, name, namespace_of(repository))
+        if annotation_of(secret, CREATED_FOR) == uid_of(repository):
+            await client.delete(SECRETS, name, namespace_of(repository), uid=uid_of(secret))
 
 
 def has_saved_password(address: Address) -> bool:
@@ -104,11 +121,13 @@ def has_saved_password(address: Address) -> bool:
 
 def local_settings(address: Address) -> Repository:
     """Return how this machine opens a repository without a cluster. Raises BackupError."""
-    if problem := backups.address_problem(address.url, address.endpoint) or _options_problem(address):
+    if problem := _problem(address):
         raise BackupError(problem)
     if not (address.password_file or has_saved_password(address)):
         raise BackupError(f"the password of {address.url} is not known here: give it with --password-file")
     password = _given_password(address) or _read(saved_password_file(_name(address.url, _endpoint(address))), MAX_BACKUP_PASSWORD_BYTES)
+    if address.is_relayed:
+        return Repository(uid="", url=address.url, password=password, is_relayed=True)
     credentials = _credentials(address)
     if not backups.is_directory(address.url) and backups.ACCESS_KEY not in credentials:
         raise BackupError(f"S3 needs keys: set {backups.ACCESS_KEY} and {backups.SECRET_KEY}")
@@ -123,7 +142,8 @@ async def stored_settings(client: Client, repository: Object) -> Repository:
         keys = (backups.ACCESS_KEY, backups.SECRET_KEY, backups.SESSION_TOKEN, backups.AUTHORITY)
         credentials = {key: await _stored(client, namespace, secret, key) for key in keys}
     identity = status_of(repository).get("id", "")
-    return _settings(spec, identity, await _stored(client, namespace, spec["passwordSecretName"]), credentials)
+    settings = _settings(spec, identity, await _stored(client, namespace, spec["passwordSecretName"]), credentials)
+    return replace(settings, is_relayed=backups.is_relayed(repository))
 
 
 def _settings(spec: Object, identity: str, password: str, credentials: dict[str, str]) -> Repository:
@@ -172,7 +192,9 @@ def _name(url: str, endpoint: str) -> str:
     return f"{words or 'backups'}-{hashlib.sha256(f'{endpoint} {url}'.encode()).hexdigest()[:8]}"
 
 
-def _options_problem(address: Address) -> str:
+def _problem(address: Address) -> str:
+    if problem := backups.address_problem(address.url, address.endpoint, has_relay=address.is_relayed):
+        return problem
     if backups.is_directory(address.url) and (address.region or address.credentials_secret or address.ca_file):
         return "--region, --credentials-secret and --ca-file apply only to S3"
     if address.credentials_secret and address.ca_file:
@@ -239,7 +261,7 @@ def _region(address: Address) -> str:
 
 
 def _endpoint(address: Address) -> str:
-    if address.endpoint or backups.is_directory(address.url):
+    if address.endpoint or address.is_relayed or backups.is_directory(address.url):
         return address.endpoint
     return (os.environ.get("AWS_ENDPOINT_URL_S3") or os.environ.get("AWS_ENDPOINT_URL", "")).rstrip("/")
 

@@ -1,26 +1,30 @@
 """What `moorings volume` does. All raise MooringsError."""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from contextlib import suppress
 
 from moorings_core.base.command_errors import SwapTimeout
 from moorings_core.base.compatibility.moved_modules import names_moved_to
-from moorings_core.base.component_helpers.storage_class import class_of
+from moorings_core.base.component_helpers.storage_class import class_of, encrypts, is_encrypted_volume
 from moorings_core.base.terminal import output
 from moorings_core.base.terminal.plan_review import TEXT_PREVIEW, Preview
-from moorings_core.base.terminal.plans import Method, PlanStep
+from moorings_core.base.terminal.plans import Method, Plan, PlanStep
 from moorings_core.base.terminal.progress import say
-from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, STATEFUL_SETS, VOLUME_MOVES
+from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, STATEFUL_SETS, STORAGE_CLASSES, VOLUME_MOVES
 from moorings_core.kubernetes.controllers import timestamps
+from moorings_core.kubernetes.controllers.framework import View
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Forbidden, MooringsError, NotFound
-from moorings_core.ports.losses import Loss, LossKind, ObjectName
+from moorings_core.ports.losses import Forecast, Loss, LossKind, ObjectName, Waiver
 from moorings_core.ports.objects import Key, Object, annotation_of, key_of, name_of, uid_of
 from moorings_core.volumes.controllers.moves.preflight import Refused, kubectl
 from moorings_core.volumes.controllers.moves.start import is_over
 from moorings_core.volumes.planning import moves
 from moorings_core.volumes.planning.cluster_view import listed, read_view
+from moorings_core.volumes.planning.fullness import Transfer, fullness
+from moorings_core.volumes.planning.placement_losses import placement_losses
+from moorings_core.volumes.planning.traits import DeclaredTraits
 from moorings_core.volumes.volume_moves import COMPLETED, FORMER_OF, KEEP_UNTIL, RESUMING, phase_of
 
 from . import following, former_volumes
@@ -38,7 +42,15 @@ class NoSuchThing(MooringsError):
 
 
 async def move(
-    client: Client, claim: Key, spec: Object, *, dry_run: bool, wait: bool, any_sector_size: bool = False, preview: Preview = TEXT_PREVIEW
+    client: Client,
+    claim: Key,
+    spec: Object,
+    *,
+    dry_run: bool,
+    wait: bool,
+    any_sector_size: bool = False,
+    preview: Preview = TEXT_PREVIEW,
+    waivers: Collection[Waiver] = (),
 ) -> None:
     """Move one claim. A return to a former volume first ends a move that only waits for the pods to be Ready."""
     view = await read_view(client, claim.namespace)
@@ -48,15 +60,41 @@ async def move(
         raise Refused(f"{claim} is being moved already ({phase_of(running[0])}): {advice}")
     planned = moves.plan(view, [claim], spec)
     await moves.require_schedulable(client, planned)
-    notes = [str(planned[0]), *moves.budget_warnings(view, [claim]), *await _template_notes(client, claim, spec)]
+    expected = await _forecast(client, view, planned[0])
+    notes = [str(planned[0]), *expected.notes, *moves.budget_warnings(view, [claim]), *await _template_notes(client, claim, spec)]
+    change = f"to {spec.get('volumeName') or 'a new volume'}"
+    step = PlanStep(f"claim {claim}", change, Method.MOVE, "", expected.losses, expected.refusals, notes, waivers, Refused)
     if dry_run:
-        loss = Loss(LossKind.DATA, "the writes since the last move of", [ObjectName("PersistentVolumeClaim", *claim)])
-        change = f"to {spec.get('volumeName') or 'a new volume'}"
-        preview.show(PlanStep(f"claim {claim}", change, Method.MOVE, losses=[loss] if spec.get("discardChanges") else [], notes=notes))
+        preview.show(step)
         return
-    say("\n".join(notes))
+    Plan(preview.target, [step]).require_possible()
+    say("\n".join([*notes, *(f"you lose: {loss}" for loss in step.losses)]))
     await _delete(client, unfinished, CANCEL_SECONDS)
     await await_moves(client, await moves.create(client, planned, any_sector_size=any_sector_size), wait=wait)
+
+
+async def _forecast(client: Client, view: View, planned: moves.PlannedMove) -> Forecast:
+    """A return is not measured: its pods may be down, and its copy compares the sizes before it touches them."""
+    declared = await DeclaredTraits.read(client)
+    losses = await placement_losses([planned], [name_of(node) for node in view.all(NODES)], declared)
+    source = planned.plan.source
+    wanted = planned.plan.wanted
+    names = [ObjectName.of(PERSISTENT_VOLUME_CLAIMS.kind, planned.claim)]
+    if planned.spec.get("discardChanges"):
+        losses.append(Loss(LossKind.DATA, "the writes since the last move of", names))
+    if wanted.storage_class is None:
+        return Forecast(losses)
+    new_class = name_of(wanted.storage_class)
+    if is_encrypted_volume(source) and not encrypts(wanted.storage_class.get("parameters") or {}):
+        losses.append(Loss(LossKind.ENCRYPTION, "the encryption of", names, f"class {new_class} does not encrypt"))
+    if (view.get(STORAGE_CLASSES, class_of(source)) or {}).get("allowVolumeExpansion") and not wanted.storage_class.get(
+        "allowVolumeExpansion"
+    ):
+        losses.append(Loss(LossKind.GROWTH, "the growth of", names, f"class {new_class} does not allow expansion"))
+    found = await fullness(client, [Transfer(planned.claim, source, wanted.size)], wanted.storage_class, declared)
+    of_data = found.forecast("--size {size} gives it room")
+    refusals = [refusal.removeprefix(f"{key_of(planned.claim)}: ") for refusal in of_data.refusals]  # the step names the claim
+    return Forecast([*losses, *of_data.losses], refusals, of_data.notes)
 
 
 async def _template_notes(client: Client, claim: Key, spec: Object) -> list[str]:

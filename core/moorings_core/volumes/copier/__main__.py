@@ -4,6 +4,7 @@ in   {"receive": PATH, "address", "peer", "certificates"}      out  {"port": N},
 in   {"target": PATH}, or {"address", "port", "peer", "certificates"}, with "any_sector_size"; then for each round
 in   {"source": PATH, "root", "is_final", "reads_all"}         out  {"progress": {...}} meanwhile, then {"result": {...}}
 in   {"job", "repository", "place", "options"}                 out  {"progress": {...}}, each answered by a line, then {"result": {...}}
+in   {"measure": PATH}                                         out  {"result": {...}}
 out  {"error": TEXT, "kind": NAME OF THE EXCEPTION}, at any time, before it ends
 """
 
@@ -21,6 +22,7 @@ from moorings_core.base.log import setup_logging
 from moorings_core.ports.objects import Object
 
 from .errors import CopyFailed, CopyInterrupted
+from .measuring import contents_of
 from .port import Target
 from .progress import Progress
 from .receiver import Receiver, listen
@@ -33,12 +35,13 @@ NAMED_SOCKETS = 20
 
 
 def main() -> None:
-    """Copy, receive, or do a job of `backups`."""
+    """Copy, receive, measure, or do a job of `backups`."""
     setup_logging("INFO")
     os.umask(0)
     order = json.loads(sys.stdin.readline())
     try:
-        (_do_job if "job" in order else _receive if "receive" in order else _send)(order)
+        kinds = {"job": _do_job, "receive": _receive, "measure": _measure}
+        next((work for kind, work in kinds.items() if kind in order), _send)(order)
     except (CopyFailed, CopyInterrupted) as error:
         _say({"error": str(error), "kind": type(error).__name__})
         sys.exit(1)
@@ -57,6 +60,10 @@ def _do_job(order: Object) -> None:
         _say({"result": jobs.run(order, report)})
     except OSError as error:
         raise CopyInterrupted(str(error)) from error
+
+
+def _measure(order: Object) -> None:
+    _say({"result": asdict(contents_of(order["measure"]))})
 
 
 def _receive(order: dict[str, Any]) -> None:

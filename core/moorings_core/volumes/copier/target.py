@@ -9,7 +9,7 @@ from contextlib import closing, contextmanager
 from moorings_core.kernel import block_devices, extents, filesystems
 
 from . import ranges, verification
-from .errors import CopyFailed, of_target, shown
+from .errors import CopyFailed, TargetFull, of_target, shown
 from .port import PAGE, PIECE, Listed
 from .ranges import Range
 from .tree import Entry, Tree, attribute_names
@@ -57,7 +57,7 @@ class LocalTarget:
 
     def make(self, path: str, kind: int, rdev: int, link: str) -> None:
         """Create a file that only root can open, until it gets its attributes."""
-        with _about(path):
+        with _about(path), self._needing_inode():
             directory, name = self._names.locate(path)
             if kind == stat.S_IFREG:
                 self._close_file()
@@ -68,6 +68,16 @@ class LocalTarget:
                 os.symlink(link, name, dir_fd=directory)
             else:
                 os.mknod(name, kind | 0o600, rdev, dir_fd=directory)
+
+    @contextmanager
+    def _needing_inode(self) -> Iterator[None]:
+        try:
+            yield
+        except OSError as error:
+            space = os.statvfs(self._root)
+            if error.errno == errno.ENOSPC and space.f_files and not space.f_ffree:
+                raise TargetFull(f"the new volume has no more inodes: it can hold only {space.f_files:,} files") from error
+            raise
 
     def link(self, present: str, path: str) -> None:
         """Give a file one more name."""

@@ -39,7 +39,7 @@ class Orders:
             limit = f"1 to {MAX_BACKUP_PASSWORD_BYTES} bytes of text"
             raise JobFailed("SecretInvalid", f"Secret {spec['passwordSecretName']} needs the key `{backups.PASSWORD}`, with {limit}")
         credentials = await self._secret(spec["credentialsSecretName"], key.namespace) if "credentialsSecretName" in spec else {}
-        return {
+        fields = {
             "uid": uid_of(repository),
             "id": status_of(repository).get("id", ""),
             "password": password,
@@ -49,6 +49,7 @@ class Orders:
             "session_token": credentials.get(backups.SESSION_TOKEN, ""),
             "authority": credentials.get(backups.AUTHORITY, ""),
         }
+        return fields | _relay_fields(spec["url"], credentials) if backups.is_relayed(repository) else fields
 
     async def _secret(self, name: str, namespace: str) -> dict[str, str]:
         """Return the values of a Secret that are text, without the white space around them that files bring along."""
@@ -135,3 +136,9 @@ class Orders:
     def volume_name(self) -> str:
         """Return the PersistentVolume that the job reads or writes, or ""."""
         return str(self._task.side("snapshot").get("volume") or self._task.status.get("volume", ""))
+
+
+def _relay_fields(url: str, credentials: dict[str, str]) -> Object:
+    if credentials.get(backups.RELAYED_URL) != url:
+        raise JobFailed("AccessDenied", f"the servers' identity is used only for the repository of server.clusterBackups, not for {url}")
+    return {"is_relayed": True, "endpoint": credentials[backups.RELAY_ADDRESS], "secret_key": credentials[backups.RELAY_TOKEN]}

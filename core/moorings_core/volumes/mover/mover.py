@@ -6,6 +6,7 @@ from contextlib import suppress
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_MOVES
 from moorings_core.ports.errors import Conflict, MooringsError, NotFound, reason_of
 from moorings_core.ports.objects import Object, name_of, namespace_of, uid_of
+from moorings_core.volumes.copier.errors import CopyFailed
 from moorings_core.volumes.volume_backups import task_owner
 
 from .backup_tasks import TaskMover
@@ -17,7 +18,7 @@ from .watched_move import WatchedMove
 
 
 async def run(node: MoverNode, pod: Object) -> None:
-    """Send, receive or do a backup task until cancelled. A pod that its move does not name, as a user could make one, does nothing."""
+    """Do the part of a move or a backup task until cancelled. A pod that its move does not name, as a user could make one, does nothing."""
     metadata, move = pod["metadata"], WatchedMove(node.client, pod)
     async with asyncio.TaskGroup() as tasks:
         tasks.create_task(move.run())
@@ -27,6 +28,8 @@ async def run(node: MoverNode, pod: Object) -> None:
         await node.client.patch(PODS, metadata["name"], metadata["namespace"], running, subresource="status")
         if task_owner(pod):
             await TaskMover(node, pod, move).run()
+        elif move.spec.get("dryRun"):
+            await measure(node, pod, move)
         else:
             await (Sender(node, pod, move).run() if move.side("source")["pod"] == metadata["name"] else receive(node, pod, move))
 
@@ -72,6 +75,20 @@ async def _unpublish_former(node: MoverNode, claim: Object, pods: set[str]) -> N
                 volume = await node.client.get(PERSISTENT_VOLUMES, published.pv)
                 if (volume["spec"].get("claimRef") or {}).get("uid") == uid_of(claim):
                     await node.csi.teardown(published)
+
+
+async def measure(node: MoverNode, pod: Object, move: WatchedMove) -> None:
+    """Report what the old volume holds. Raises what another try may overcome, once it is in the status."""
+    own = ("/status/source/pod", name_of(pod))
+    try:
+        path = await mount(node, pod, move.side("source")["volume"])
+        await move.write("sender", {"round": 1}, own)
+        async with copier({"measure": path}) as counting:
+            await move.write("sender", {"round": 1, "contents": (await counting.answer())["result"]}, own)
+    except (MooringsError, OSError, TimeoutError) as error:
+        await move.write("sender", {"error": f"{node.name}: {reason_of(error)}"[:1024], "failed": isinstance(error, CopyFailed)}, own)
+        if not isinstance(error, CopyFailed):
+            raise
 
 
 async def receive(node: MoverNode, pod: Object, move: WatchedMove) -> None:

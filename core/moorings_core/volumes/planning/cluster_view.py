@@ -7,8 +7,9 @@ from collections.abc import Sequence
 from moorings_core.client import resources
 from moorings_core.kubernetes.controllers.framework import Cache, View
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import MooringsError, NotFound
+from moorings_core.ports.errors import Forbidden, MooringsError, NotFound
 from moorings_core.ports.objects import Object, Resource
+from moorings_core.volumes.controllers.future_pods import WORKLOADS
 from moorings_core.volumes.controllers.moves.controller import VolumeMoveController
 
 PAGE = 500
@@ -19,13 +20,13 @@ class TooOld(MooringsError):
 
 
 async def read_view(client: Client, namespace: str = "") -> View:
-    """Return claims, pods and moves of a namespace or all, and the cluster's volumes, classes and nodes. Raises ApiError, TooOld."""
+    """Return claims, workloads and moves of a namespace or all, and all volumes, classes and nodes. Raises ApiError, TooOld."""
     controller = VolumeMoveController()
     watches = [*controller.watches(), *filter(None, [controller.adopt(resources.VOLUME_MOVES)])]
     caches = {watch.resource: Cache(watch.resource, time.monotonic) for watch in watches}
     everywhere = (resources.CSI_STORAGE_CAPACITIES,)
     lists = await asyncio.gather(
-        *(listed(client, each, namespace if each.namespaced and each not in everywhere else "") for each in caches)
+        *(_visible(client, each, namespace if each.namespaced and each not in everywhere else "") for each in caches)
     )
     for watch, items in zip(watches, lists, strict=True):
         for name, function in watch.indexes.items():
@@ -33,6 +34,16 @@ async def read_view(client: Client, namespace: str = "") -> View:
         for obj in items:
             caches[watch.resource].observe(None, obj)
     return View(caches)
+
+
+async def _visible(client: Client, resource: Resource, namespace: str) -> Sequence[Object]:
+    """A role for moves need not include workloads. The controller sees them, and places the volume."""
+    try:
+        return await listed(client, resource, namespace)
+    except Forbidden:
+        if resource not in WORKLOADS:
+            raise
+        return ()
 
 
 async def listed(client: Client, resource: Resource, namespace: str = "", *, labels: str = "") -> Sequence[Object]:

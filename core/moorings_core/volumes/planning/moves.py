@@ -1,7 +1,7 @@
 """VolumeMoves of swaps and of `moorings volume`: checked by the controller's own preflight, described, and created."""
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from moorings_core.base.component_helpers.storage_class import class_of
@@ -12,11 +12,12 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Key, Object, key_of, name_of, uid_of
 from moorings_core.volumes.controllers.mover_objects import BY_CLAIM
 from moorings_core.volumes.controllers.moves import budgets
+from moorings_core.volumes.controllers.moves.confinement import Confinement
 from moorings_core.volumes.controllers.moves.controller import OF_CLAIM
 from moorings_core.volumes.controllers.moves.placement import MovePlan, plan_move
 from moorings_core.volumes.controllers.moves.preflight import Refused, must_end_first
 from moorings_core.volumes.controllers.moves.state import users_of
-from moorings_core.volumes.volume_moves import ANY_SECTOR_SIZE
+from moorings_core.volumes.volume_moves import ANY_SECTOR_SIZE, PLANNED_NODE
 
 from .claim_groups import claim_groups
 
@@ -56,24 +57,35 @@ def users(view: View, claim: Key) -> list[Object]:
 
 
 def unfinished(view: View, claim: Key) -> Sequence[Object]:
-    """Return the moves of a claim that have not ended."""
-    return view.by_index(VOLUME_MOVES, OF_CLAIM, "/".join(claim))
+    """Return the moves of a claim that have not ended, without dry runs."""
+    return [move for move in view.by_index(VOLUME_MOVES, OF_CLAIM, "/".join(claim)) if not move["spec"].get("dryRun")]
 
 
-def plan(view: View, claims: Sequence[Key], spec: Object) -> list[PlannedMove]:
+def plan(view: View, claims: Sequence[Key], spec: Object, sizes: Mapping[str, str] | None = None) -> list[PlannedMove]:
     """Return moves that can all succeed one after the other, while their old volumes are kept. Raises Refused with all that can't."""
-    planned, refusals, taken = [], [], Counter[str]()
-    for key in claims:
-        claim, own = view.get(PERSISTENT_VOLUME_CLAIMS, key.name, key.namespace), {"claimName": key.name, **spec}
-        try:
-            found = plan_move(own, claim, users(view, key), view, taken)
-        except Refused as refusal:
-            refusals.append(f"{key}: {refusal}")
-            continue
-        taken[found.room] += size(found.wanted.size)
-        planned.append(PlannedMove(claim or {}, own, found, users(view, key)))
+    planned, refusals = attempt(view, claims, spec, sizes)
     require_none(refusals)
     return planned
+
+
+def attempt(view: View, claims: Sequence[Key], spec: Object, sizes: Mapping[str, str] | None = None) -> tuple[list[PlannedMove], list[str]]:
+    """Return the moves that can succeed, and why the others can't. sizes: of the claims that grow, by NAMESPACE/NAME."""
+    planned = {}
+    refusals = {}
+    taken = Counter[str]()
+    confinement = Confinement(view, claims)
+    for key in sorted(claims, key=lambda key: () if users(view, key) else confinement.turn(key)):
+        claim = view.get(PERSISTENT_VOLUME_CLAIMS, key.name, key.namespace)
+        own = {"claimName": key.name, **spec} | ({"size": sizes[str(key)]} if sizes and str(key) in sizes else {})
+        try:
+            found = plan_move(own, claim, users(view, key), view, taken, confinement)
+        except Refused as refusal:
+            refusals[key] = f"{key}: {refusal}"
+            continue
+        taken[found.room] += size(found.wanted.size)
+        confinement.settle(key, found.target_node, found.place)
+        planned[key] = PlannedMove(claim or {}, own, found, users(view, key))
+    return [planned[key] for key in claims if key in planned], [refusals[key] for key in claims if key in refusals]
 
 
 def budget_warnings(view: View, claims: Sequence[Key]) -> list[str]:
@@ -105,8 +117,9 @@ async def create(
 ) -> list[Object]:
     """Create VolumeMoves, each of which waits for the one before, and goes with its claim. Raises ApiError."""
     made: list[Object] = []
-    metadata = {"annotations": {ANY_SECTOR_SIZE: "true"}} if any_sector_size else {}
+    annotations = {ANY_SECTOR_SIZE: "true"} if any_sector_size else {}
     for move in moves:
+        metadata = {"annotations": annotations | {PLANNED_NODE: move.plan.target_node}}
         made.append(await create_one(client, move.claim, move.spec, made[-1] if made else after, metadata))
     return made
 

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from datetime import datetime
 
+from moorings_core.base.component_helpers.volume_marks import MOVE
 from moorings_core.client import resources
 from moorings_core.client.resources import BACKUP_REPOSITORIES, BACKUP_TASKS, NODES, PODS, VOLUME_BACKUPS, VOLUME_RESTORES
 from moorings_core.kubernetes.controllers import conditions, pods, timestamps, writes
@@ -12,13 +13,13 @@ from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
 from moorings_core.ports.objects import Key, Object, Resource, is_deleting, labels_of, name_of, status_of
 from moorings_core.ports.simulation import SIMULATED
+from moorings_core.volumes.controllers.future_pods import WORKLOADS
 from moorings_core.volumes.controllers.mover_objects import BY_CLAIM, BY_MOVE, made_by, mover_pod
 from moorings_core.volumes.controllers.moves import placement
 from moorings_core.volumes.controllers.moves.state import patch
 from moorings_core.volumes.volume_backups import PENDING, PREPARING, is_finished, repository_key
 
 from . import backup, pauses, restore, snapshots, waiting_claims, wakeups
-from .future_pods import WORKLOADS
 from .sets import OF_SET, by_set, set_key
 from .state import PARALLEL_TASKS, TaskState
 from .wakeups import CLAIM, SERIES, UNFINISHED
@@ -164,6 +165,9 @@ def _note_on_repository(state: TaskState) -> list[Intent]:
 def _keep_mover(state: TaskState, claims: Sequence[str]) -> Result:
     if not state.movers:
         refusal = state.status.get("message", "")
+        if state.resource == VOLUME_BACKUPS and refusal.startswith("waiting for the API") and "exceeded quota" not in refusal:
+            advice = f"let the policy admit pods with the label {MOVE}"
+            return state.fail("MoverRefused", f"{refusal.partition(': ')[2]}; {advice}")
         if refusal.startswith("waiting for the API") and timestamps.since(state.status["startTime"], state.now) > PREPARE_SECONDS:
             return state.fail("TimedOut", refusal)
         pod = mover_pod(state.metadata(state.status["pod"]), state.status["node"], claims)

@@ -11,12 +11,14 @@ from moorings_core.base.component_helpers.volume_marks import filler_of, is_move
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES, VOLUME_RESTORES
 from moorings_core.kubernetes.controllers import pods, timestamps
 from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import NO_PROVISIONER, SELECTED_NODE
-from moorings_core.ports.objects import Object, annotation_of, labels_of, name_of
-from moorings_core.volumes.controllers.moves.placement import ZONE, node_for_new_volume, reading_nodes
+from moorings_core.ports.objects import Key, Object, annotation_of, labels_of, name_of, status_of
+from moorings_core.ports.volume_traits import ZONE
+from moorings_core.volumes.controllers.future_pods import FuturePods
+from moorings_core.volumes.controllers.moves.placement import node_for_new_volume, reading_nodes
 from moorings_core.volumes.controllers.moves.preflight import Refused, Wanted
-from moorings_core.volumes.volume_backups import FAILED
+from moorings_core.volumes.controllers.pod_rules import Place
+from moorings_core.volumes.volume_backups import FAILED, is_finished
 
-from .future_pods import FuturePods
 from .state import TaskState
 
 
@@ -89,24 +91,43 @@ def _ranking(state: TaskState) -> Callable[[Object], tuple[int, ...]]:
     placed = {(each["spec"].get("originNode"), name) for each in restores if (name := each.get("status", {}).get("node"))}
     by_node = Counter(name for _, name in placed)
     by_zone = Counter(_zone(state.view.get(NODES, name)) for _, name in placed)
-    future = FuturePods(state, waiting_pods(state))
+    claim = Key(state.namespace, state.claim_name)
+    future = FuturePods(state.view, _places_of_restores(state))
+    users = [each for each in future.of_claim(claim) if each.exists] or future.of_claim(claim)
+    fitting = future.everywhere.intersection(*(future.admitting(each) & future.beside_volumes(each) for each in users))
+    required_rivals = future.rivals(users, are_required=True)
+    preferred_rivals = future.rivals(users, are_required=False)
 
     def rank(candidate: Object) -> tuple[int, ...]:
         name = name_of(candidate)
         is_with_siblings = bool(origin) and (origin, name) in placed
         is_tainted = bool(candidate["spec"].get("taints")) and name != origin
         return (
-            not future.fit(candidate),
-            future.rivals(candidate, are_required=True),
+            name not in fitting,
+            required_rivals[name],
             not is_with_siblings,
             is_tainted,
-            future.rivals(candidate, are_required=False),
+            preferred_rivals[name],
             by_node[name],
             name != origin,
             by_zone[_zone(candidate)],
         )
 
     return rank
+
+
+def _places_of_restores(state: TaskState) -> dict[Key, Place]:
+    """Return where the volumes of unfinished restores are about to be created; everywhere if that is open."""
+    everywhere = Place(map(name_of, state.view.all(NODES)))
+    places = {}
+    for task in state.view.within(VOLUME_RESTORES, state.namespace):
+        name = task["spec"]["claimName"]
+        if not is_finished(task) and _volume_of(state, name) is None:
+            claim = state.view.get(PERSISTENT_VOLUME_CLAIMS, name, state.namespace)
+            is_shared = claim is not None and "ReadWriteMany" in claim["spec"]["accessModes"]
+            writer = status_of(task).get("node")
+            places[Key(state.namespace, name)] = Place([writer]) if writer and not is_shared else everywhere
+    return places
 
 
 def _zone(candidate: Object | None) -> str:

@@ -1,6 +1,6 @@
 """VolumeMoves: a claim gets another volume with its data, and keeps its name, uid and spec but for volumeName. All of it is pure.
 
-    Pending       `preflight` and `placement` say whether and where; moves of one workload take turns, except within `groups`
+    Pending       `preflight`, `placement` and `confinement` say whether and where; moves of a workload take turns, except in `groups`
     Provisioning  a claim of the move gets the new volume; `snapshot` makes a frozen source where the driver can
     Copying       mover pods (`objects`) have the volumes on their nodes, whose agents copy in rounds (`volumes.mover`)
     Holding       `budgets` allow it, the claim is annotated so that no container starts, the agent stops the pods and copies the rest
@@ -8,4 +8,5 @@
     Resuming      `cleanup`; the pods are ready again; the old volume stays (`former_volumes`)
 
 Until that write the old volume is complete and the only one that pods write; after it the new one is.
+A dry run is only `measuring` the old volume.
 """

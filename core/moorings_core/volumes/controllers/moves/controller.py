@@ -15,10 +15,11 @@ from moorings_core.kubernetes.controllers.volumes.attachdetach import claim_keys
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Object, Resource, finalizers_of, is_deleting, key_of, namespace_of, status_of
 from moorings_core.volumes import volume_moves as moves
+from moorings_core.volumes.controllers.future_pods import WORKLOADS
 from moorings_core.volumes.controllers.mover_objects import BY_CLAIM, BY_MOVE, made_by
 from moorings_core.volumes.volume_moves import phase_of
 
-from . import budgets, cleanup, groups, hold, placement, start, switch
+from . import budgets, cleanup, groups, hold, measuring, placement, start, switch
 from .objects import SNAPSHOT
 from .start import FINALIZER, is_over
 from .state import NEW, MoveState
@@ -43,7 +44,7 @@ class VolumeMoveController:
             Watch(PODS, _of_pod, {BY_CLAIM: claim_keys, BY_MOVE: made_by}),
             Watch(resources.CSI_STORAGE_CAPACITIES, _nothing, {placement.BY_CLASS: placement.class_of_capacity}),
             Watch(resources.POD_DISRUPTION_BUDGETS, _nothing, {budgets.BY_LABEL: budgets.required_label}),
-            *(Watch(resource, _nothing) for resource in (*quiet, resources.VOLUME_ATTRIBUTES_CLASSES)),
+            *(Watch(resource, _nothing) for resource in (*quiet, resources.VOLUME_ATTRIBUTES_CLASSES, *WORKLOADS)),
         )
 
     def adopt(self, resource: Resource) -> Watch | None:
@@ -54,6 +55,8 @@ class VolumeMoveController:
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Return the next step of a move."""
         move = view.get(VOLUME_MOVES, key[1], key[0]) if _is_adopted(view) else None
+        if move is not None and move["spec"].get("dryRun"):
+            return measuring.measuring(MoveState(move, view, now))
         if move is None or is_over(move):
             return Result()
         state, phase = MoveState(move, view, now), phase_of(move)

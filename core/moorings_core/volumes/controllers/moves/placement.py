@@ -24,17 +24,25 @@ from moorings_core.client.resources import (
 )
 from moorings_core.kubernetes.controllers import conditions
 from moorings_core.kubernetes.controllers.framework import View
-from moorings_core.ports.objects import Object, annotation_of, labels_of, name_of, namespace_of
+from moorings_core.ports.objects import Object, annotation_of, key_of, labels_of, name_of, namespace_of
+from moorings_core.ports.volume_traits import ZONE
+from moorings_core.volumes.controllers.pod_rules import Place
 from moorings_core.volumes.volume_moves import READ_ON
 
+from .confinement import Confinement, Need
 from .preflight import Refused, Wanted, check_access_modes, check_pods, driver_of, is_ephemeral, source_of, wanted_volume
 
-ZONE = "topology.kubernetes.io/zone"
 BY_CLASS = "class of move"
+Filter = tuple[Callable[[Object], bool], str]
+"""A condition on nodes, and the same in words"""
 
 
 class MovePlan(NamedTuple):
-    """relocates: pods are replaced on another node. room: the name of the CSIStorageCapacity that the new volume takes from, or ""."""
+    """relocates: pods are replaced on another node. room: the name of the CSIStorageCapacity that the new volume takes from, or "".
+
+    place: the nodes that will reach the volume. is_local: a new volume belongs to its node. is_confining: some nodes lose it.
+    stranded: the workloads that the node or volume which was asked for leaves no node.
+    """
 
     source: Object
     wanted: Wanted
@@ -42,19 +50,28 @@ class MovePlan(NamedTuple):
     target_node: str
     relocates: bool
     room: str = ""
+    place: Place = Place()
+    is_local: bool = False
+    is_confining: bool = False
+    stranded: Sequence[Need] = ()
 
 
-def plan_move(spec: Object, claim: Object | None, users: Sequence[Object], view: View, taken: Mapping[str, int]) -> MovePlan:
+def plan_move(
+    spec: Object, claim: Object | None, users: Sequence[Object], view: View, taken: Mapping[str, int], confinement: Confinement
+) -> MovePlan:
     """Return how a claim is moved. taken: bytes of each CSIStorageCapacity that earlier moves will have used. Raises Refused."""
     source = source_of(claim, spec["claimName"], view)
     assert claim is not None
     wanted = wanted_volume(spec, claim, source, view)
     check_pods(users, force=bool(spec.get("force")), relocates=False)
     check_access_modes(users, wanted.access_modes)
-    readers = _readers(source, users, view) if spec.get("discardChanges") else reading_nodes(source, users, view)
-    candidates = _candidates(spec, wanted, users, readers, view)
-    near = [node for node in candidates if name_of(node) in readers]
-    node, room = _with_room(near or candidates, candidates, wanted, view, taken)
+    readers = _readers(source, users, view) if spec.get("discardChanges") else _ready_readers(source, users, view, confinement)
+    near = _near(spec, wanted, readers, view, confinement)
+    preferred = near or _candidates(spec, wanted, users, readers, view)
+    is_chosen = any(spec.get(field) for field in ("nodeName", "zone", "volumeName"))
+    if not is_chosen:
+        preferred = confinement.choose(claim, preferred, wanted.driver)
+    node, room = _with_room(preferred, lambda: _candidates(spec, wanted, users, readers, view), wanted, view, taken)
     relocates = bool(users) and not near
     check_pods(users, force=bool(spec.get("force")), relocates=relocates)
     if relocates:
@@ -62,7 +79,12 @@ def plan_move(spec: Object, claim: Object | None, users: Sequence[Object], view:
     former = wanted.volume
     if former is not None and _is_ambiguous(former, view) and (relocates or annotation_of(former, READ_ON) != name_of(node)):
         raise Refused(f"the path of volume {name_of(former)} may hold other data on {name_of(node)}: {_pin_advice(former)}")
-    return MovePlan(source, wanted, name_of(node) if near or not readers else readers[0], name_of(node), relocates, room)
+    place = confinement.pods.reach_of(former) if former else confinement.place_around(node, wanted.driver)
+    is_local = former is None and confinement.is_local(node, wanted.driver)
+    is_confining = not confinement.pods.reach_of(source) <= place
+    stranded = [need for need in confinement.needs(key_of(claim)) if place.isdisjoint(need.nodes)] if is_chosen and is_confining else ()
+    source_node = name_of(node) if near or not readers else readers[0]
+    return MovePlan(source, wanted, source_node, name_of(node), relocates, room, place, is_local, is_confining, stranded)
 
 
 def reading_nodes(source: Object, users: Sequence[Object], view: View) -> list[str]:
@@ -77,7 +99,7 @@ def reading_nodes(source: Object, users: Sequence[Object], view: View) -> list[s
 def node_for_new_volume(spec: Object, wanted: Wanted, pods: Sequence[Object], rank: Callable[[Object], tuple[int, ...]], view: View) -> str:
     """Return the node of lowest rank that has room for a new volume and would take the pods that wait for it. Raises Refused."""
     candidates = sorted(_candidates(spec, wanted, pods, (), view), key=rank)
-    return name_of(_with_room(candidates, candidates, wanted, view, {})[0])
+    return name_of(_with_room(candidates, lambda: candidates, wanted, view, {})[0])
 
 
 def check_relocation(users: Sequence[Object], moved_claim: str, node: Object, view: View) -> None:
@@ -111,6 +133,21 @@ def _pin_advice(volume: Object) -> str:
     return f"name its node with `kubectl patch pv {name_of(volume)} -p '{change}'`"
 
 
+def _ready_readers(source: Object, users: Sequence[Object], view: View, confinement: Confinement) -> list[str]:
+    """Like `reading_nodes`, but without asking all nodes about each of many volumes, and the pods' own node has to be Ready."""
+    if not users and not is_node_path(source):
+        reach = confinement.pods.reach_of(source)
+        key = reach, driver_of(source)
+        if key not in confinement.node_lists:
+            confinement.node_lists[key] = [node for name in sorted(reach) if _reads(node := confinement.pods.nodes[name], source, view)]
+        if confinement.node_lists[key]:
+            return list(map(name_of, confinement.node_lists[key]))
+    readers = reading_nodes(source, users, view)
+    if not conditions.is_true(view.get(NODES, readers[0]) or {}, "Ready"):
+        raise Refused(f"its pod {name_of(users[0])} is on {readers[0]}, which is not Ready: `kubectl get nodes`")
+    return readers
+
+
 def _readers(source: Object, users: Sequence[Object], view: View) -> list[str]:
     return [users[0]["spec"]["nodeName"]] if users else [name_of(node) for node in view.all(NODES) if _reads(node, source, view)]
 
@@ -124,10 +161,32 @@ def _has_driver(node: Object, driver: str, view: View) -> bool:
     return not driver or any(each["name"] == driver for each in registered)
 
 
+def _near(spec: Object, wanted: Wanted, readers: Sequence[str], view: View, confinement: Confinement) -> Sequence[Object]:
+    """Return the nodes that read the old volume and could have the new one."""
+    key = tuple(readers), spec.get("nodeName"), spec.get("zone"), name_of(wanted.volume or wanted.storage_class or {})
+    if key not in confinement.node_lists:
+        filters = _filters(spec, wanted, view)
+        nodes = filter(None, (view.get(NODES, name) for name in sorted(readers)))
+        confinement.node_lists[key] = [node for node in nodes if all(admits(node) for admits, _ in filters)]
+    return confinement.node_lists[key]
+
+
 def _candidates(spec: Object, wanted: Wanted, users: Sequence[Object], readers: Sequence[str], view: View) -> list[Object]:
     """Return the nodes that could have the new volume and the pods. Raises Refused with the condition that the last ones fail."""
+    of_pods: Filter = (
+        lambda node: name_of(node) in readers or takes(node, users),
+        "would take the claim's pods: see their nodeSelector and taints",
+    )
+    nodes = sorted(view.all(NODES), key=name_of)
+    for admits, text in (*_filters(spec, wanted, view), of_pods):
+        if not (nodes := list(filter(admits, nodes))):
+            raise Refused(f"no node for the new volume {text}")
+    return nodes
+
+
+def _filters(spec: Object, wanted: Wanted, view: View) -> Sequence[Filter]:
     topologies = (wanted.storage_class or {}).get("allowedTopologies") or ()
-    filters = (
+    return (
         (lambda node: spec.get("nodeName") in (None, name_of(node)), f"is named {spec.get('nodeName')}: `kubectl get nodes`"),
         (
             lambda node: spec.get("zone") in (None, labels_of(node).get(ZONE)),
@@ -137,13 +196,7 @@ def _candidates(spec: Object, wanted: Wanted, users: Sequence[Object], readers: 
         (lambda node: allows_topology(topologies, labels_of(node)), "is in the class' allowedTopologies: `kubectl describe storageclass`"),
         (lambda node: conditions.is_true(node, "Ready"), "is Ready: `kubectl get nodes`"),
         (lambda node: _has_driver(node, wanted.driver, view), f"has the CSI driver {wanted.driver}: `kubectl describe csinodes`"),
-        (lambda node: name_of(node) in readers or takes(node, users), "would take the claim's pods: see their nodeSelector and taints"),
     )
-    nodes = sorted(view.all(NODES), key=name_of)
-    for admits, text in filters:
-        if not (nodes := list(filter(admits, nodes))):
-            raise Refused(f"no node for the new volume {text}")
-    return nodes
 
 
 def takes(node: Object, pods: Sequence[Object]) -> bool:
@@ -157,7 +210,7 @@ def takes(node: Object, pods: Sequence[Object]) -> bool:
 
 
 def _with_room(
-    preferred: Sequence[Object], others: Sequence[Object], wanted: Wanted, view: View, taken: Mapping[str, int]
+    preferred: Sequence[Object], others: Callable[[], Sequence[Object]], wanted: Wanted, view: View, taken: Mapping[str, int]
 ) -> tuple[Object, str]:
     """Return the first node with room, and its CSIStorageCapacity; data goes to another node than it must only when that is asked for."""
     if wanted.storage_class is None or not (view.get(CSI_DRIVERS, wanted.driver) or {"spec": {}})["spec"].get("storageCapacity"):
@@ -171,7 +224,7 @@ def _with_room(
     free = max((_free(each, taken) for _, each in _placed(preferred[:1], capacities)), default=None)
     if free is None:
         raise Refused(f"{wanted.driver} has not yet reported the capacity of class {name} on {name_of(preferred[0])}")
-    other = next(_placed(others, enough), None)
+    other = next(_placed(others(), enough), None)
     helps = f"--node {name_of(other[0])} has room" if other else "`moorings volume forget` frees old volumes, or choose another class"
     has = render(Fraction(free >> 20 << 20), binary=True)
     raise Refused(f"not enough room: the volume needs {wanted.size}, and class {name} has {has} on {name_of(preferred[0])}; {helps}")

@@ -9,17 +9,30 @@ from moorings_core.kubernetes.controllers import timestamps, writes
 from moorings_core.kubernetes.controllers.controller_ref import controller_of
 from moorings_core.kubernetes.controllers.framework import Result, View
 from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import SELECTED_NODE
-from moorings_core.ports.objects import Object, annotation_of, finalizers_of, labels_of, name_of, namespace_of, status_of, uid_of
-from moorings_core.volumes.volume_moves import COMPLETED, COPYING, FAILED, INCOMPLETE, PENDING, PROVISIONING, RESUMING, is_former, phase_of
+from moorings_core.ports.objects import Key, Object, annotation_of, finalizers_of, labels_of, name_of, namespace_of, status_of, uid_of
+from moorings_core.volumes.volume_moves import (
+    COMPLETED,
+    COPYING,
+    FAILED,
+    INCOMPLETE,
+    PENDING,
+    PLANNED_NODE,
+    PROVISIONING,
+    RESUMING,
+    is_former,
+    phase_of,
+)
 
 from . import groups, hold, snapshot
+from .confinement import Confinement
 from .objects import create_claim, sides
-from .placement import plan_move
+from .placement import MovePlan, plan_move
 from .preflight import Refused
 from .state import NEW, MoveState, patch
 from .switch import reference
 
 FINALIZER = "storage.moorings.dev/move"
+QUEUED = "waits for the move of"
 BY_WORKLOAD = "workload"
 READY_SECONDS = 60.0
 """How long other namespaces wait behind a move that can't begin, or whose pods are not Ready again"""
@@ -28,6 +41,11 @@ READY_SECONDS = 60.0
 def is_over(move: Object) -> bool:
     """Whether a move has ended, and has nothing left to clean up."""
     return phase_of(move) in (COMPLETED, FAILED) and FINALIZER not in finalizers_of(move)
+
+
+def is_queued(move: Object) -> bool:
+    """Whether a move only waits for its turn."""
+    return phase_of(move) == PENDING and status_of(move).get("message", QUEUED).startswith(QUEUED)
 
 
 def workloads_of(move: Object) -> Iterable[str]:
@@ -39,7 +57,7 @@ def pending(state: MoveState) -> Result:
     """Begin a move that can succeed, once it is its turn."""
     if (before := _predecessor(state.move, state.view)) is not None:
         namespace = namespace_of(before)
-        waiting = state.wait(f"waits for the move of {namespace}/{before['spec']['claimName']}")
+        waiting = state.wait(f"{QUEUED} {namespace}/{before['spec']['claimName']}")
         if namespace == state.namespace:
             return Result(waiting.intents)
         if not _is_held_up(before, state):
@@ -49,7 +67,7 @@ def pending(state: MoveState) -> Result:
     if groups.awaits_members(state):
         return state.wait("waits until the moves of the pods' other claims are created")
     try:
-        plan = plan_move(state.spec, state.claim, state.users, state.view, {})
+        plan = _plan(state)
     except Refused as refusal:
         return state.update(phase=PENDING, message=str(refusal), workloads=None)
     assert state.claim is not None
@@ -57,7 +75,7 @@ def pending(state: MoveState) -> Result:
     if state.status.get("workloads") != workloads:  # a step of its own: two moves that begin together see each other
         return state.update(phase=PENDING, workloads=workloads)
     if rival := _rival(state, workloads, groups.partners(state) if plan.source_node == plan.target_node else ()):
-        return state.wait(f"waits for the move of {rival['spec']['claimName']}: the pods of a workload are held one at a time")
+        return state.wait(f"{QUEUED} {rival['spec']['claimName']}: the pods of a workload are held one at a time")
     if FINALIZER not in finalizers_of(state.move):
         return state.do([writes.with_finalizer(VOLUME_MOVES, state.move, FINALIZER)])
     source = {"volume": name_of(plan.source), "node": plan.source_node, "size": str(plan.source["spec"]["capacity"]["storage"])}
@@ -101,6 +119,11 @@ def events_of(state: MoveState) -> str:
     return f"`kubectl -n {state.namespace} events --for pvc/{state.name_of(NEW)}`"
 
 
+def _plan(state: MoveState) -> MovePlan:
+    planned = {Key(state.namespace, state.spec["claimName"]): annotation_of(state.move, PLANNED_NODE)}
+    return plan_move(state.spec, state.claim, state.users, state.view, {}, Confinement(state.view, planned=planned))
+
+
 def _predecessor(move: Object, view: View) -> Object | None:
     namespace, _, name = move["spec"].get("after", "").partition("/")
     before = view.get(VOLUME_MOVES, name, namespace)
@@ -125,7 +148,7 @@ def _is_held_up(move: Object, state: MoveState) -> bool:
 
 def _is_refused(state: MoveState) -> bool:
     try:
-        plan_move(state.spec, state.claim, state.users, state.view, {})
+        _plan(state)
     except Refused:
         return timestamps.since(state.move["metadata"]["creationTimestamp"], state.now) > READY_SECONDS
     return False

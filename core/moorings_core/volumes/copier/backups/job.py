@@ -15,7 +15,10 @@ class JobFailed(CopyFailed):
 
 @dataclass(frozen=True, slots=True)
 class Repository:
-    """Where a repository is and how it is opened. uid: of its BackupRepository. id: restic's, if it was opened before."""
+    """Where a repository is and how it is opened. uid: of its BackupRepository. id: restic's, if it was opened before.
+
+    is_relayed: restic reaches it through a relay, with `endpoint` as its address and `secret_key` as its token.
+    """
 
     uid: str
     url: str
@@ -27,6 +30,7 @@ class Repository:
     secret_key: str = field(default="", repr=False)
     session_token: str = field(default="", repr=False)
     authority: str = ""
+    is_relayed: bool = False
 
 
 @dataclass(frozen=True, slots=True)

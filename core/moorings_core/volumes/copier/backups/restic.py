@@ -19,7 +19,7 @@ from moorings_core.base import programs
 from moorings_core.base.limits import MAX_RESTIC_LINE_BYTES
 from moorings_core.ports.objects import Object
 from moorings_core.volumes.copier.errors import CopyInterrupted
-from moorings_core.volumes.volume_backups import AWS_ENDPOINT, COPIED_RESTIC, RECENT_RESTIC, is_directory
+from moorings_core.volumes.volume_backups import AWS_ENDPOINT, COPIED_RESTIC, RECENT_RESTIC, RELAY_USER, is_directory
 
 from . import sandbox
 from .job import JobFailed, Repository
@@ -117,7 +117,9 @@ class Restic:
             "TMPDIR": cache,
             "TZ": "UTC",
         }
-        if not is_directory(repository.url):
+        if repository.is_relayed:
+            self._environment |= _relay_environment(repository)
+        elif not is_directory(repository.url):
             self._options += ["--option", "s3.retries=2"]
             self._environment |= _s3_environment(repository)
 
@@ -196,6 +198,14 @@ class Restic:
 def printable(text: str) -> str:
     """Return a text for a status: names in a volume may hold any bytes, and those of a terminal's commands."""
     return " ".join("".join(each if each.isprintable() else " " for each in text[:700]).split())
+
+
+def _relay_environment(repository: Repository) -> dict[str, str]:
+    return {
+        "RESTIC_REPOSITORY": f"rest:{repository.endpoint}/",
+        "RESTIC_REST_USERNAME": RELAY_USER,
+        "RESTIC_REST_PASSWORD": repository.secret_key,
+    }
 
 
 def _s3_environment(repository: Repository) -> dict[str, str]:

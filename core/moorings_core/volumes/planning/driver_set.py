@@ -8,10 +8,9 @@ from typing import Any
 
 from moorings_core.config.parameters import declaration
 from moorings_core.config.storage_choice import Drivers, backend_of, driver_parameters, drivers
+from moorings_core.kubernetes.api.bootstrap import storage_objects
 from moorings_core.ports.cluster import StorageConfig
 from moorings_core.ports.parameters import Declaration
-
-from .class_plan import provisioner
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,6 +43,11 @@ class NodeDriver:
 
 
 DriverSet = dict[str, NodeDriver]
+
+
+def provisioner(backend: str, parameters: Mapping[str, Any]) -> str:
+    """Return the name of a backend's CSI driver."""
+    return str(storage_objects(StorageConfig("any", backend, parameters=parameters))[0][1]["provisioner"])
 
 
 def driver_of_entry(entry: StorageConfig) -> NodeDriver:
