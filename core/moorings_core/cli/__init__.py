@@ -45,6 +45,7 @@ DAEMONS = ("server", "agent")
 """Their errors go to a log, where a traceback is useful"""
 START_THRESHOLDS = dict.fromkeys((*DAEMONS, "what-if", "diff", "apply", "swap"), 50_000) | dict.fromkeys(("server", "up", "down"), 500_000)
 """Of the garbage collector, by verb, until a daemon sets its own: imports leave almost no garbage, and looking for it is slow"""
+AS_ROOT = "even root is refused: a container has to be started with --privileged, and `moorings doctor` checks this machine"
 HINTS = {
     errno.EACCES: "try sudo",
     errno.EPERM: "try sudo",
@@ -128,8 +129,21 @@ def group() -> None:
 def error_message(error: OSError) -> str:
     """Return an OSError as a message for the user: the file, the reason and a hint."""
     where = f"{error.filename}: " if error.filename else ""
-    following = f" ({HINTS[error.errno]})" if error.errno in HINTS else ""
+    hint = AS_ROOT if isinstance(error, PermissionError) and os.geteuid() == 0 else HINTS.get(error.errno or 0, "")
+    is_bare = not where and error.errno and error.strerror == os.strerror(error.errno)
+    if is_bare and not isinstance(error, ConnectionError) and (function := _failed_function(error)):
+        where = f"in {function}: "
+        hint = hint or "`moorings doctor` checks this machine"
+    following = f" ({hint})" if hint else ""
     return f"{where}{error.strerror or str(error) or 'timed out'}{following}"
+
+
+def _failed_function(error: OSError) -> str:
+    """Return the innermost function of moorings that an error has passed, for one that names no file."""
+    from traceback import walk_tb
+
+    names = [f"{frame.f_globals.get('__name__')}.{frame.f_code.co_qualname}" for frame, _ in walk_tb(error.__traceback__)]
+    return next((name for name in reversed(names) if name.startswith("moorings_")), "")
 
 
 def connection_advice(error: Exception) -> str:

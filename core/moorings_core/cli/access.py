@@ -122,7 +122,7 @@ def list_(cluster: ChosenCluster, output: str) -> None:
 @with_server
 @with_dry_run
 def revoke(holder: str, cluster: ChosenCluster, dry_run: bool = False, output: str = "text") -> None:
-    """Revoke a user's kubeconfig. The API refuses its next request.
+    """Revoke a user's kubeconfig. The API refuses its next request, and ends its open watches and sessions.
 
     Example: moorings access revoke developer
     """

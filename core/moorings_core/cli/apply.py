@@ -16,7 +16,7 @@ from .cluster_choice import Target
 from .cluster_file_argument import ClusterFile
 from .cluster_lifecycle import BUNDLES, MACHINE_SECONDS
 from .cluster_options import ChosenCluster, with_cluster
-from .move_options import KEEP, NO_WAIT, TRUST_TRACKING
+from .move_options import GROW_VOLUMES, KEEP, NO_WAIT, TRUST_TRACKING
 from .plan_options import OF_REMOVALS, with_review, with_waivers
 from .swap_options import timeout_option
 
@@ -38,6 +38,7 @@ FILE = click.option("-f", "--file", "file", type=ClusterFile(), required=True, h
 )
 @KEEP
 @TRUST_TRACKING
+@GROW_VOLUMES
 @NO_WAIT
 @click.option("--restart/--no-restart", default=True, help="restart servers and agents now, or leave the restarts to a later apply")
 @BUNDLES
@@ -54,6 +55,7 @@ def apply(
     trust_tracking: bool,
     restart: bool,
     bundles: tuple[Path, ...] = (),
+    grow_volumes: bool = False,
 ) -> None:
     """Apply a cluster file to a running cluster. It first shows its plan, and at a terminal it asks before you lose anything.
 
@@ -66,12 +68,14 @@ def apply(
     """
     from moorings_core.clusters.apply import execution
     from moorings_core.clusters.apply.options import ApplyOptions
-    from moorings_core.config import read
+    from moorings_core.config import read, require_document
     from moorings_core.swaps.backend_swap import Options
 
     from .file_target import target_of_file
 
     of_storage = Options(force=force, readAll=not trust_tracking)
+    if grow_volumes:
+        of_storage["growVolumes"] = True
     if keep is not None:
         of_storage["keepSeconds"] = keep
     options = ApplyOptions(timeout, of_storage, wait, review.dry_run, restart, waivers)
@@ -82,6 +86,7 @@ def apply(
 
     with ended_by_signals():
         text = read(file)
+        require_document(text, str(file))
         target = target_of_file(cluster, text, str(file))
         asyncio.run(work(site_of(target, file, text, options, bundles, force=force)))
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import click
@@ -46,6 +47,7 @@ def command(cluster: ChosenCluster, only: tuple[str, ...], skip: tuple[str, ...]
 
     Example: moorings check --kubeconfig ~/.kube/config --skip loadbalancer
     """
+    from moorings_core.base.component_helpers.probe_pods import LAB_IMAGE
     from moorings_core.health.check.runner import run_checks
 
     settings = Settings(checks=frozenset(only or CHECKS) - set(skip), **options)
@@ -54,6 +56,8 @@ def command(cluster: ChosenCluster, only: tuple[str, ...], skip: tuple[str, ...]
     if len(settings.nodes) > MAX_NODES:
         raise click.UsageError(f"--node: at most {MAX_NODES} nodes in one run")
     cluster.announce()
+    if not settings.image and cluster.lab_name():  # also a lab without moorings' backends, which stores no cluster file
+        settings = replace(settings, image=LAB_IMAGE)
     with ended_by_signals():
         results = cluster.run(lambda client: run_checks(client, settings, say))
     has_failed = any(result.is_error for result in results)

@@ -58,11 +58,13 @@ def status(cluster: ChosenCluster, file: Path | None, output: str) -> None:
 def _status_by_file(cluster: ChosenCluster, file: Path) -> list[Finding]:
     text = read(file)
     target = target_of_file(cluster, text, str(file))
+    if target is None:
+        from moorings_core.clusters.lifecycle import cluster_text, status
+
+        return asyncio.run(status.status_of_machines(cluster_text.ClusterFile.load(file, text)))
 
     async def work() -> list[Finding]:
         async with site_of(target, file, text, ApplyOptions(timeout=60.0, dry_run=True)) as site:
-            if not site.has_api:
-                return [Finding.failed("servers", "no server is running", f"moorings apply -f {file}")]
             return await connected(site.kubeconfig, cluster_status)
 
     return asyncio.run(work())

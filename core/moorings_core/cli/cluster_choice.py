@@ -77,7 +77,12 @@ class ChosenCluster:
     @cached_property
     def target(self) -> Target:
         """The cluster. Raises MooringsError."""
-        return self.named_target or self._default_target()
+        from moorings_core.config.kubeconfig_choice import labs
+
+        target = self.named_target or self._default_target()
+        if target.is_lab and (context := click.get_current_context(silent=True)):
+            labs(target.lab).require_command(target.lab, context.command_path.removeprefix(context.find_root().command_path).strip())
+        return target
 
     def _default_target(self) -> Target:
         from moorings_core.config import installation

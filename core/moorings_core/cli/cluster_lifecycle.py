@@ -154,13 +154,13 @@ def bundle(output: Path, file: Path | None, python: str, architecture: str, glib
     Example: moorings cluster bundle moorings.bundle --python 3.12 --architecture aarch64
     """
     from moorings_core.clusters.bundles import building
-    from moorings_core.config import load_text, read
+    from moorings_core.config import load_text, read_valid
 
     if output.exists():
         raise click.UsageError(f"{output} exists: choose another name, or remove it")
     with tempfile.TemporaryDirectory() as directory:
         platform = Platform(python, architecture, int(glibc.removeprefix("2.")))
-        config = load_text(read(file) if file else "", str(file))
+        config = load_text(read_valid(file) if file else "", str(file))
         built = building.build(platform, building.extras_of(config), Path(directory), additions, building.packages_of(config))
         built.save(output)
     click.echo(f"{output}: release {built.release}, {len(built.wheels)} wheels, {output.stat().st_size >> 20} MiB")

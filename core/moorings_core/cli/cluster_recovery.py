@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import functools
+import re
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -36,7 +37,7 @@ def _with_address(verb: Verb) -> Verb:
         from moorings_core.volumes.commands.repositories import Address
 
         if location is None:
-            if password_file or arguments.get("prefix"):
+            if password_file or (arguments.get("prefix") and not arguments.get("namespace")):
                 raise click.UsageError("--password-file and --id are for a repository: name it as BACKUP")
             return verb(address=Address(endpoint=endpoint.rstrip("/")), **arguments)
         if not location.strip("/ "):
@@ -44,6 +45,13 @@ def _with_address(verb: Verb) -> Verb:
         return verb(address=absolute(Address(location, endpoint.rstrip("/"), region, password_file, ca_file=ca_file)), **arguments)
 
     return called
+
+
+def _valid_namespace(context: click.Context, parameter: click.Parameter, name: str | None) -> str:
+    """An empty name, as from an unset variable, must not turn this into a restore of everything."""
+    if name is not None and not re.fullmatch(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?", name):
+        raise click.BadParameter("expected the name of a namespace, of at most 63 lowercase letters, digits and hyphens")
+    return name or ""
 
 
 @click.command()
@@ -65,12 +73,16 @@ def backup(
     Example: moorings cluster backup -f gce.yaml --to s3://bucket/shop
     """
     from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
-    from moorings_core.clusters.recovery.backup import BackupOptions, back_up
+    from moorings_core.clusters.recovery.backup import back_up
+    from moorings_core.clusters.recovery.backup_run import BackupHasGaps, BackupOptions
 
-    with ended_by_signals():
-        written = asyncio.run(
-            back_up(ClusterFile.load(file, is_in_use=True), address, BackupOptions(live, excluded, keep_last or 0, max_pause), timeout)
-        )
+    options = BackupOptions(live, excluded, keep_last or 0, max_pause)
+    try:
+        with ended_by_signals():
+            written = asyncio.run(back_up(ClusterFile.load(file, is_in_use=True), address, options, timeout))
+    except BackupHasGaps as error:
+        click.echo(error.backup.id[:8])
+        raise
     click.echo(written.id[:8])
 
 
@@ -99,26 +111,68 @@ def backups(file: Path, address: Address, output: str) -> None:
 @click.option(
     "--replace-store", is_flag=True, allow_from_autoenv=False, help="set aside a store that servers still have, such as a damaged one"
 )
+@click.option("--copy-of", metavar="NAME", default="", help="restore a copy of the cluster with this name, and leave that cluster alone")
+@click.option(
+    "--namespace",
+    "-n",
+    metavar="NAME",
+    allow_from_autoenv=False,
+    callback=_valid_namespace,
+    help="restore only this one, into the running cluster",
+)
+@click.option(
+    "--as",
+    "target",
+    metavar="NAME",
+    allow_from_autoenv=False,
+    callback=_valid_namespace,
+    help="with --namespace: restore a copy under this name",
+)
+@click.option("--overwrite", is_flag=True, allow_from_autoenv=False, help="with --namespace: replace objects that exist, except claims")
 @with_review
 @BUNDLES
 @CHECK
 @CHECK_IMAGE
 @TIMEOUT
 @with_waivers(Waiver.ALLOW_DATA_LOSS, Waiver.SKIP_HEALTH_CHECK)
-def restore(file: Path, address: Address, prefix: str, replace_store: bool, review: Review, **options: Any) -> None:
+def restore(
+    file: Path,
+    address: Address,
+    prefix: str,
+    replace_store: bool,
+    copy_of: str,
+    namespace: str,
+    target: str,
+    overwrite: bool,
+    review: Review,
+    **options: Any,
+) -> None:
     """Bring a lost cluster back on the file's machines, and print the path of its kubeconfig. Safe to interrupt and repeat.
 
     BACKUP is a repository of `moorings cluster backup`, the place that server.backups.to names, or one backup file of the store.
     Without it, the newest scheduled backup is taken from server.backups.to or the cluster's own bucket.
-    Surviving nodes and volumes are kept.
+    Surviving nodes and volumes are kept. With --namespace, one namespace comes back into the cluster that runs,
+    by default from the repository of server.clusterBackups.
 
     Example: moorings cluster restore -f metal.yaml s3://bucket/shop --password-file shop.password
     """
     from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
     from moorings_core.clusters.lifecycle.session import Options
     from moorings_core.clusters.recovery import restore as operation
+    from moorings_core.clusters.recovery.namespace_restore import NamespaceRequest, restore_namespace
 
     settings = Options(dry_run=review.dry_run, **options)
+    if namespace and replace_store:
+        raise click.UsageError("--namespace restores into the running cluster, so it does not go with --replace-store")
+    if not namespace and (target or overwrite):
+        raise click.UsageError("--as and --overwrite need --namespace")
     with ended_by_signals():
-        work = operation.restore(ClusterFile.load(file), address, prefix, settings, as_progress(review), replaces_store=replace_store)
+        if namespace:
+            loaded = ClusterFile.load(file, is_in_use=True)
+            request = NamespaceRequest(namespace, target or namespace, copy_of or loaded.config.name, overwrite)
+            asyncio.run(restore_namespace(loaded, address, prefix, request, settings, as_progress(review)))
+            return
+        work = operation.restore(
+            ClusterFile.load(file), address, prefix, settings, as_progress(review), replaces_store=replace_store, copy_of=copy_of
+        )
         report_kubeconfig(review, asyncio.run(work))

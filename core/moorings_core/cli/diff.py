@@ -28,11 +28,12 @@ def diff(file: Path, cluster: ChosenCluster, output: str = "text") -> None:
     from moorings_core.clusters.apply.options import ApplyOptions
     from moorings_core.clusters.apply.plan import field_step, propose
     from moorings_core.clusters.apply.site import NotRunning
-    from moorings_core.config import read
+    from moorings_core.config import read, require_document
 
     from .file_target import target_of_file
 
     text = read(file)
+    require_document(text, str(file))
     target = target_of_file(cluster, text, str(file))
 
     async def compare() -> Plan:

@@ -15,6 +15,9 @@ FORCE = click.option(
 TRUST_TRACKING = click.option(
     "--trust-tracking", is_flag=True, help="shorten the pause: do not compare the blocks that changed block tracking reports as unchanged"
 )
+GROW_VOLUMES = click.option(
+    "--grow-volumes", is_flag=True, help="give a larger size to the volumes that would be over 90% full after their move"
+)
 NO_WAIT = click.option("--wait/--no-wait", default=True, help="wait until the volumes have moved; the moves continue without this command")
 
 

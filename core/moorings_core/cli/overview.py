@@ -6,7 +6,7 @@ from moorings_core.base.suggestions import nearest
 
 SECTIONS = {
     "Get started": "demo doctor examples backends schema completion",
-    "Labs (clusters in namespaces of this machine)": "up down list status kubeconfig node image exec logs export verify unshare",
+    "Labs (clusters in namespaces of this machine)": "up down list status kubeconfig fetch node image exec logs export verify unshare",
     "Test in a lab": "fault explore traffic trace reachability capture send addresses graph dashboard",
     "Change and inspect a cluster": "apply diff swap volume check flows policy gateway cloud wireguard cis",
     "Clusters on hosts or in a cloud": "cluster install uninstall access token credentials upgrade backup restore ca rekey",

@@ -15,13 +15,14 @@ from .options import DRY_RUN, TEXT_OUTPUT
 
 YES = click.option("--yes", is_flag=True, allow_from_autoenv=False, help="do not ask for confirmation")
 WAIVERS = {
-    Waiver.SKIP_PROBES: "do not send test traffic through a new network, proxy or DNS",
+    Waiver.SKIP_PROBES: "do not verify the new configuration with test traffic",
     Waiver.SKIP_HEALTH_CHECK: "do not wait until the workloads are as healthy as before",
     Waiver.ALLOW_UNOWNED_PODS: "also restart or evict pods that no controller would recreate",
     Waiver.ALLOW_PARTITION: "accept that moved and unmoved pods can't reach each other during a swap to or from an external network",
-    Waiver.ALLOW_DNS_LOSS: "continue even if network policies keep pods from the new DNS server",
+    Waiver.ALLOW_DNS_LOSS: "continue even if pods would lose DNS, or the answers for names in use",
     Waiver.ALLOW_DATA_LOSS: "continue even if the plan destroys data",
     Waiver.ALLOW_STRANDING: "continue even if the plan leaves workloads that can't run or can't be reached",
+    Waiver.ALLOW_LOCAL_VOLUMES: "continue even if volumes that outlive their node move to storage that does not",
     Waiver.IGNORE_BUDGETS: "remove a node even if a PodDisruptionBudget still keeps its pods at the timeout",
 }
 OF_REMOVALS = (Waiver.ALLOW_DATA_LOSS, Waiver.ALLOW_STRANDING, Waiver.ALLOW_UNOWNED_PODS, Waiver.IGNORE_BUDGETS, Waiver.SKIP_HEALTH_CHECK)

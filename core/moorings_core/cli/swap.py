@@ -160,14 +160,14 @@ def _dns_entry(entry: str, *, is_list: bool) -> tuple[str, object]:
     return name.lower().removesuffix("."), (value.replace(",", " ").split() if is_list else value) or None
 
 
-@_swap_verb("gateway", 120.0)
+@_swap_verb("gateway", 120.0, Waiver.SKIP_PROBES)
 @_drain_option(3.0, "seconds for load balancers to stop using ports that will close")
 def gateway(drain: float) -> Spec:
     """Swap the backend for Ingresses and Gateways. Example: moorings swap gateway haproxy -p accessLog=false"""
     return {"port": "gateway", "options": {"drainSeconds": drain}}
 
 
-@_swap_verb("cloud", 900.0, Waiver.ALLOW_STRANDING)
+@_swap_verb("cloud", 900.0, Waiver.ALLOW_STRANDING, Waiver.SKIP_PROBES)
 @_drain_option(30.0, "seconds for which a Service keeps its old address after the new address works")
 def cloud(drain: float) -> Spec:
     """Move all load balancers to another cloud. Each Service has both addresses until the new address works.
@@ -196,13 +196,14 @@ async def _swap(client: HttpClient, cluster: ChosenCluster, spec: Spec, review: 
 
     source = await swapping.present_choice(client, spec)
     spec = spec | {"parameters": {**_lab_parameters(cluster, spec, source), **spec["parameters"]}}
-    if not await swap_planning.accepts_swap(client, spec, review, cluster.lab_name()):
+    step = await swap_planning.accepted_swap(client, spec, review, cluster.lab_name(), waits=wait)
+    if step is None:
         return
     started = time.monotonic()
     if not wait:
-        review.report(f"backendswap/{name_of(await create_swap(client, spec))}")
+        review.report(f"backendswap/{name_of(await create_swap(client, step.spec))}")
         return
-    status = await swapping.follow(client, spec, say)
+    status = await swapping.follow(client, step.spec, say, shown=step.notes)
     absent = swapping.absent_nodes(status)
     nodes = "all Ready nodes" if absent else "all nodes"
     result = RESULTS[spec["port"]].format(backend=spec["backend"], nodes=nodes, seconds=time.monotonic() - started)

@@ -10,7 +10,7 @@ from moorings_core.base.terminal.signals import ended_by_signals
 from moorings_core.ports.losses import Waiver
 
 from .cluster_options import ChosenCluster, with_cluster
-from .move_options import FORCE, KEEP, NO_WAIT, TRUST_TRACKING
+from .move_options import FORCE, GROW_VOLUMES, KEEP, NO_WAIT, TRUST_TRACKING
 from .plan_options import with_review, with_waivers
 from .swap_options import PARAMETERS, parameter_patch, timeout_option
 
@@ -27,8 +27,9 @@ if TYPE_CHECKING:
 @PARAMETERS
 @KEEP
 @TRUST_TRACKING
+@GROW_VOLUMES
 @FORCE
-@with_waivers(Waiver.ALLOW_DATA_LOSS, Waiver.ALLOW_STRANDING, Waiver.SKIP_HEALTH_CHECK)
+@with_waivers(Waiver.ALLOW_DATA_LOSS, Waiver.ALLOW_STRANDING, Waiver.ALLOW_LOCAL_VOLUMES, Waiver.SKIP_HEALTH_CHECK)
 @with_review
 @NO_WAIT
 @timeout_option(60.0, "seconds to wait for the nodes to start the driver")
@@ -40,11 +41,13 @@ def storage(storage_class: str, backend: str, cluster: ChosenCluster, review: Re
     from moorings_core.config.kubeconfig_choice import labs
     from moorings_core.swaps.backend_swap import waiver_options
     from moorings_core.swaps.storage import class_swap
-    from moorings_core.swaps.swap_planning import accepts_swap
+    from moorings_core.swaps.swap_planning import accepted_swap
 
     parameters = parameter_patch(flags["given"])
     options: Options = {"force": flags["force"], "readAll": not flags["trust_tracking"]}
     options |= waiver_options(flags["waivers"])
+    if flags["grow_volumes"]:
+        options["growVolumes"] = True
     if flags["keep"] is not None:
         options["keepSeconds"] = flags["keep"]
 
@@ -53,8 +56,8 @@ def storage(storage_class: str, backend: str, cluster: ChosenCluster, review: Re
         spec["timeoutSeconds"] = flags["timeout"]
         if lab := cluster.lab_name():
             spec["parameters"] = await labs(lab).prepare_storage(lab, backend, spec["parameters"], dry_run=review.dry_run)
-        if await accepts_swap(client, spec, review, lab):
-            await class_swap.swap_class(client, spec, review.report, wait=flags["wait"])
+        if step := await accepted_swap(client, spec, review, lab):
+            await class_swap.swap_class(client, step.spec, review.report, wait=flags["wait"], shown=step.notes)
 
     with ended_by_signals():
         cluster.run(work)

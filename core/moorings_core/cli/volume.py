@@ -7,10 +7,13 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
+from moorings_core.ports.losses import Waiver
+
 from .cluster_options import ChosenCluster, with_cluster, with_cluster_options
 from .move_options import FORCE, KEEP, NO_WAIT, TRUST_TRACKING, given
 from .option_types import Seconds
 from .options import OUTPUT, Group, with_dry_run
+from .plan_options import with_waivers
 from .volume_backups import VERBS as BACKUP_VERBS
 from .volume_options import ANY_SECTOR_SIZE, MODES, NAMESPACE, claim_key, valid_size
 from .volume_scan import scan
@@ -45,6 +48,7 @@ for verb in BACKUP_VERBS:
 @TRUST_TRACKING
 @ANY_SECTOR_SIZE
 @FORCE
+@with_waivers(Waiver.ALLOW_STRANDING, Waiver.ALLOW_LOCAL_VOLUMES)
 @with_dry_run
 @NO_WAIT
 def move(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, output: str, wait: bool, **options: Any) -> None:
@@ -58,7 +62,7 @@ def move(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, outp
     spec |= given(nodeName=options["node"], zone=options["zone"]) | _common(options)
     preview = cluster.announce(dry_run=dry_run, output=output)
     flags = {"dry_run": dry_run, "preview": preview, "wait": wait, "any_sector_size": options["allow_sector_size_change"]}
-    cluster.run(lambda client: verbs.move(client, claim_key(claim, namespace), spec, **flags))
+    cluster.run(lambda client: verbs.move(client, claim_key(claim, namespace), spec, waivers=options["waivers"], **flags))
 
 
 @volume.command()

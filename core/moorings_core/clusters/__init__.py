@@ -4,6 +4,7 @@ These packages are the work of commands:
 
     lifecycle, bundles    `cluster create | upgrade | delete` over SSH, and the wheels that hosts get
     install, uninstall    making this host a server or a node, and undoing that
+    trials                trying a node's rules and a container, for `doctor` and for new hosts
     apply                 `apply` and `diff`, which compare a cluster with its file
     nodes, access         adding and removing nodes, and kubeconfigs with limited rights
     upgrades, report      `upgrade plan`, and the archive of `cluster report`

@@ -9,6 +9,7 @@ from moorings_core.base.component_helpers.volume_marks import awaits_data
 from moorings_core.base.monitoring.health_topics import Topic
 from moorings_core.ports.findings import Finding
 from moorings_core.ports.objects import Key, Object, key_of, name_of, namespace_of, resource_version_of, status_of
+from moorings_core.volumes import cluster_backups
 from moorings_core.volumes.controllers.backups.schedules import overdue_message, overdue_time
 from moorings_core.volumes.volume_backups import FAILED, is_finished, repository_key
 
@@ -81,6 +82,9 @@ def _failures(backups: Sequence[Object], repositories: Collection[Key], claims: 
             again = "repeat the command that took it"
         dismissal = f"kubectl -n {namespace} delete volumebackup {name_of(backup)}"
         if status.get("reason") == "SetFailed":  # the backup that caused it has a finding
+            continue
+        is_of_cluster = "set" in backup["spec"] and repository_key(backup).namespace == cluster_backups.NAMESPACE
+        if is_of_cluster and Key(namespace, claim) not in claims:  # the schedule does not name this claim, so its deletion is no failure
             continue
         if status["phase"] == FAILED:
             text = f"the backup of {namespace}/{claim} failed at {status['completionTime']}: {status.get('reason')}: {status['message']}"

@@ -185,4 +185,6 @@ def backups(config: BackupsConfig, newest: float | None, server: str, now: datet
 def _of_component(area: str, component: str, text: str, advice: str) -> Finding:
     if component == "certificates":
         return Finding.failed("certificates", text, advice)
+    if component == Topic.FULL_VOLUMES:
+        return Finding.failed("volumes", text, "delete files, or raise the claim's spec.resources.requests.storage", topic=component)
     return Finding.failed(area, text, advice, topic=topic_of(component))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ssl
 from contextlib import suppress
+from datetime import UTC, datetime
 from urllib.parse import urlsplit
 
 from prometheus_client.parser import text_string_to_metric_families
@@ -12,10 +13,12 @@ from moorings_core.base.terminal.finding_output import Layout
 from moorings_core.client.admin_client import cluster_config
 from moorings_core.client.http import HttpClient
 from moorings_core.config.errors import ConfigError
-from moorings_core.ports.errors import MooringsError, ServerTimeout, ServiceUnavailable
+from moorings_core.ports.errors import MooringsError, ServerTimeout, ServiceUnavailable, Unauthorized
 from moorings_core.ports.findings import Finding, Verdict
 
 from .cluster_findings import SERVER_LOG
+from .kubeconfig_findings import kubeconfig_expiry
+from .server_choice import move_to_ready_server
 from .survey import ServerFacts, survey
 
 CERTIFICATES = "moorings_certificate_expiration_timestamp_seconds"
@@ -32,7 +35,25 @@ class NoMetrics(MooringsError):
 
 
 async def cluster_status(client: HttpClient) -> list[Finding]:
-    """Return the state of a cluster."""
+    """Return the state of a cluster, from the client's server or another one that its kubeconfig lists."""
+    expiry = kubeconfig_expiry(client.credentials, datetime.now(UTC))
+    detour = await move_to_ready_server(client)
+    try:
+        return with_findings([*detour, *await status_from_server(client)], expiry)
+    except Unauthorized:
+        if not any(finding.is_error for finding in expiry):
+            raise
+        return expiry
+
+
+def with_findings(found: list[Finding], more: list[Finding]) -> list[Finding]:
+    """Return both, with the lines of each area together."""
+    areas = list(dict.fromkeys(finding.area for finding in (*found, *more)))
+    return sorted((*found, *more), key=lambda finding: areas.index(finding.area))
+
+
+async def status_from_server(client: HttpClient) -> list[Finding]:
+    """Return the state of a cluster as the client's server sees it."""
     server = urlsplit(client.credentials.server).hostname or ""
     try:
         with suppress(ConfigError):  # the survey reports that

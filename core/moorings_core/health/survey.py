@@ -20,9 +20,11 @@ from moorings_core.ports.objects import Object, annotation_of, labels_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.swaps.choice import config_of
 from moorings_core.swaps.store.steps import IN_USE
+from moorings_core.volumes.cluster_backups import BackupRecord, read_record
 
 from . import cluster_findings as findings
 from .backup_findings import volume_backups
+from .cluster_backup_findings import cluster_backups
 from .driver_findings import failing_calls
 from .snapshot import Snapshot
 from .swap_findings import failed_swaps, rolled_back_swaps
@@ -47,14 +49,18 @@ async def survey(client: Client, server: ServerFacts) -> list[Finding]:
     now = datetime.now(UTC)
     config_map = await client.get(CONFIG_MAPS, cluster_map.NAME, cluster_map.NAMESPACE)
     snapshot = await Snapshot.read(client)
+    record = await read_record(client)
     # In a thread, or a large cluster would hold up a server's requests.
-    return await asyncio.to_thread(_judge, config_map, snapshot, server, now)
+    return await asyncio.to_thread(_judge, config_map, snapshot, record, server, now)
 
 
-def _judge(config_map: Object, snapshot: Snapshot, server: ServerFacts, now: datetime) -> list[Finding]:
+def _judge(config_map: Object, snapshot: Snapshot, record: BackupRecord, server: ServerFacts, now: datetime) -> list[Finding]:
     config, file_findings, is_lab = _parse(config_map["data"][cluster_map.FILE])
     store = json.loads(annotation_of(config_map, IN_USE) or "{}")
     real = parse_labels(REAL_NODES)
+    store_backups = list(findings.backups(config.server.backups, server.newest_backup, server.address, now, required=not is_lab))
+    if server.newest_backup is None and config.server.cluster_backups.to:
+        store_backups = []  # those of the whole cluster include it
     found = [
         *findings.servers(snapshot.server_leases, now, expected=0 if is_lab else server_count(config.machines)),
         *findings.api_services(snapshot.api_services),
@@ -71,7 +77,8 @@ def _judge(config_map: Object, snapshot: Snapshot, server: ServerFacts, now: dat
         *findings.ca_rotation(config_map),
         *findings.cloud(config.cloud.backend, config_map, server.address),
         *findings.load_balancers(config.cloud.backend, snapshot.services),
-        *findings.backups(config.server.backups, server.newest_backup, server.address, now, required=not is_lab),
+        *store_backups,
+        *cluster_backups(config.server.cluster_backups, record, now),
     ]
     return list(map(findings.in_lab, found)) if is_lab else found
 

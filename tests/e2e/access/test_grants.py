@@ -1,5 +1,6 @@
 """`moorings access` on a real server, with kubectl as the colleague."""
 
+import asyncio
 import itertools
 import json
 import time
@@ -178,3 +179,47 @@ def test_a_refused_grant_creates_nothing(access, words, message):
     assert message in f"{result.stderr}{result.exception}"
     assert "refused" not in access("list").stdout
     assert not Path("refused.kubeconfig").exists()
+
+
+def test_a_watch_delivers_nothing_after_the_revocation_and_ends(server, access):
+    access("grant watcher --role edit -n shop")
+
+    async def watch(client):
+        async with client.stream("GET", "/api/v1/namespaces/shop/secrets", {"watch": "true"}) as response:
+            await asyncio.to_thread(server.kubectl, "create", "secret", "generic", "before", "-n", "shop")
+            await asyncio.to_thread(access, "revoke watcher")
+            await asyncio.to_thread(server.kubectl, "create", "secret", "generic", "after", "-n", "shop")
+            return await asyncio.wait_for(response.read(), 30)
+
+    events = with_client(Path("watcher.kubeconfig"), watch).splitlines()
+    assert [json.loads(event)["object"]["metadata"]["name"] for event in events] == ["before"]
+
+
+@pytest.mark.parametrize("impersonation", [{}, {"Impersonate-User": "bound"}])
+def test_an_idle_watch_ends_with_its_binding(server, impersonation):
+    server.kubectl("create", "rolebinding", "bound", "-n", "shop", "--clusterrole=view", "--user=bound")
+    server.kubectl("create", "clusterrole", "actor", "--verb=impersonate", "--resource=users")
+    server.kubectl("create", "clusterrolebinding", "actor", "--clusterrole=actor", "--user=actor")
+
+    async def watch(client):
+        async with client.stream("GET", "/api/v1/namespaces/shop/pods", {"watch": "true"}, headers=impersonation) as response:
+            await asyncio.to_thread(
+                server.kubectl, "delete", "clusterrolebinding/actor" if impersonation else "rolebinding/bound", "-n", "shop"
+            )
+            return await asyncio.wait_for(response.read(), 30)
+
+    try:
+        assert with_client(server.with_certificate("actor" if impersonation else "bound"), watch) == b""
+    finally:
+        server.kubectl("delete", "rolebinding/bound", "clusterrole/actor", "clusterrolebinding/actor", "-n", "shop", "--ignore-not-found")
+
+
+def test_an_account_that_reads_all_secrets_is_found_through_another_namespace(server, access):
+    for name in ("edge", "deployers"):
+        server.kubectl("create", "namespace", name)
+    server.kubectl("create", "clusterrolebinding", "ingress", "--clusterrole=secret-reader", "--serviceaccount=edge:ingress")
+    server.kubectl("create", "rolebinding", "ci", "-n", "edge", "--clusterrole=edit", "--serviceaccount=deployers:ci")
+    assert "edge/ingress may get secrets in all namespaces" in str(access("grant refused --role edit -n edge", check=False).exception)
+    refusal = str(access("grant refused --role edit -n deployers", check=False).exception)
+    assert "deployers/ci may get secrets in edge, and the account edge/ingress" in refusal
+    access("grant reader -n edge")

@@ -37,5 +37,5 @@ def test_another_ca_is_not_blamed_on_the_server(server, tmp_path):
     kubeconfig = yaml.safe_load((server.data / "pki/admin.kubeconfig").read_text())
     kubeconfig["clusters"][0]["cluster"]["certificate-authority-data"] = base64.b64encode(Authority.create("old").cert_pem).decode()
     (tmp_path / "old").write_text(yaml.safe_dump(kubeconfig))
-    (finding,) = with_client(tmp_path / "old", cluster_status)
+    (finding,) = [each for each in with_client(tmp_path / "old", cluster_status) if each.is_error]
     assert "use its new kubeconfig" in finding.advice

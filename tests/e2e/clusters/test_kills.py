@@ -6,7 +6,7 @@ from .metal import metal
 
 pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.timeout(3000)]
 STEPS = "uninstall|install agent|install server|restart moorings-etcd|ca.key|-m venv|ln -sfn|membership.json"
-STEPS += "|stop moorings-server|stop moorings-etcd|cluster/member|store.json"
+STEPS += "|stop moorings-server|stop moorings-etcd|cluster/member|store.json|clusters.trials"
 KILLING_SSH = rf"""#!/bin/bash
 case "$*" in *flock*) ;; *) exec /usr/bin/ssh "$@" ;; esac
 IFS= read -r script || exit 1

@@ -61,6 +61,9 @@ def stop_a_server_and_its_member(hosts):
 
 def replace_the_first_by_another_host(hosts):
     power(hosts, "poweroff", "host-1")
+    hosts.lab.wait_for("the status from another server", lambda: "2 running" in hosts.moorings("cluster status", code=1), 120)
+    saved = f"{hosts.programs}/moorings cluster status --kubeconfig /root/.config/moorings/clusters/shop-*/kubeconfig"
+    assert "2 running" in hosts.on("client", saved, check=False).stdout
     describe(hosts, 2, 3, 4)
     assert "host-1, host-2, host-3 -> host-2, host-3, host-4" in hosts.moorings("apply")
     require_servers(hosts, 3)

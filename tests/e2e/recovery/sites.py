@@ -40,7 +40,7 @@ class Site:
         done = self.lab.client("moorings", *words, "-f", self.file, check=False, timeout=1200)
         self.seconds = time.monotonic() - started
         print(f"$ moorings {' '.join(words)}\n{done.stderr}{done.stdout}({self.seconds:.1f} s)")
-        assert done.returncode == code
+        assert code is None or done.returncode == code
         return done
 
     def create(self, *words):

@@ -28,7 +28,8 @@ def test_moved_claims_never_return_to_their_former_volumes_and_a_worker_is_lost_
 
     site.lab.moorings("node", "poweroff", "host-1")
     site.describe(hosts=[successor, worker])
-    assert "default/data-away-0: from the backup" in site.restore("--no-check")
+    assert "is left from before a move, and may hold newer data" in site.restore("--no-check", code=1)
+    assert "default/data-away-0: from the backup" in site.restore("--no-check", "--allow-data-loss")
     assert site.get("pvc", "data-grown-0")["spec"]["volumeName"] == moved
     assert (notes(site, "grown"), notes(site, "away")) == (["before", "after"], ["before"])
 

@@ -10,9 +10,9 @@ import pytest
 from moorings_core.base.terminal.plan_review import Review
 from moorings_core.base.terminal.plans import PlanRefused
 from moorings_core.clusters.lifecycle import cloud_logins, deletion
+from moorings_core.clusters.lifecycle.account_review import review_account
 from moorings_core.clusters.lifecycle.cloud_machines import CloudMachines
 from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
-from moorings_core.clusters.lifecycle.creation import review_account
 from moorings_core.clusters.lifecycle.errors import Refused, StepFailed
 from moorings_core.clusters.lifecycle.ssh import Unreachable
 from moorings_core.config import backends

@@ -113,3 +113,22 @@ async def test_without_any_source_the_reasons_are_an_error(tmp_path, monkeypatch
     monkeypatch.setattr(collection.installation, "UNITS", tmp_path)
     with pytest.raises(MooringsError, match=r"(?s)nothing could be collected.*absent does not exist"):
         await collection.of_kubeconfig(tmp_path / "absent")
+
+
+def test_only_known_fields_keep_their_values(tmp_path):
+    report = Report()
+    probe = {"httpGet": {"path": "/health/PLANTED-path", "port": 8080}}
+    container = {"name": "main", "livenessProbe": probe, "workingDir": "/PLANTED", "resources": {"limits": {"memory": "1Gi"}}}
+    spec = {"nodeName": "node-1", "containers": [container], "volumes": [{"gitRepo": {"repository": "PLANTED"}}], "future": ["PLANTED"]}
+    report.add("pods.yaml", [{"metadata": {"labels": {"app": "shop"}}, "spec": spec}])
+    foreign = {"adminPass": "PLANTED-admin", "chapSecretIn": "PLANTED-chap", "pool": "PLANTED-pool"}
+    own = {"fsType": "xfs", "unknown": "PLANTED"}
+    classes = [{"provisioner": "san.example.com", "parameters": foreign}, {"provisioner": "image.csi.moorings.dev", "parameters": own}]
+    report.add("classes.yaml", classes)
+    report.add_cluster_file("cluster.yaml", "cloud: {backend: other, parameters: {region: north, pin: 1234, login: {name: PLANTED}}}")
+    messages = ['Readiness probe failed: Get "http://10.64.0.2:8080/health/PLANTED-path": refused', "no https://me:PLANTED/x@san.test/"]
+    report.add("events.yaml", [{"message": message} for message in (*messages, "login with PLANTED-admin failed")])
+    files = written(report, tmp_path)
+    assert all(text in files["pods.yaml"] for text in ("node-1", "8080", "1Gi", "app: shop", "workingDir"))
+    assert "fsType: xfs" in files["classes.yaml"]
+    assert yaml.safe_load(files["cluster.yaml"])["cloud"]["parameters"] == {"region": "north", "pin": "(redacted)", "login": "(redacted)"}

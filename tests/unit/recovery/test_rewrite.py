@@ -12,16 +12,15 @@ from moorings_core.client.resources import CONFIG_MAPS, NODES, PERSISTENT_VOLUME
 from moorings_core.clusters.lifecycle.errors import Refused
 from moorings_core.clusters.lifecycle.hosts import Target
 from moorings_core.clusters.recovery.archive import Archive
-from moorings_core.clusters.recovery.backup import claim_sets
+from moorings_core.clusters.recovery.claim_sets import claim_sets
 from moorings_core.clusters.recovery.journal import Journal
 from moorings_core.clusters.recovery.nodes import Fates
-from moorings_core.clusters.recovery.original import copy_step, lineage_of, mark_as_copy
+from moorings_core.clusters.recovery.original import COPY_MARK, lineage_of
 from moorings_core.clusters.recovery.restore import continuation
 from moorings_core.clusters.recovery.rewrite import rewrite
 from moorings_core.clusters.recovery.surviving import Mount
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import annotations_of, name_of, uid_of
-from moorings_core.swaps.choice import config_of
 from moorings_testing import builders
 
 from .backups import GCE, METAL, archive_of, bound, named, pod
@@ -124,14 +123,6 @@ async def test_a_backup_from_during_a_restore_continues_it_and_remembers_the_vol
     assert Journal.of(later.get(CONFIG_MAPS, "moorings-restore", "kube-system")).baseline == record.baseline != ""
 
 
-async def test_a_copy_may_not_use_the_shared_volumes_of_a_running_original(tmp_path):
-    text = METAL + "storage: [{name: local, backend: image}, {name: shared, backend: nfs}]"
-    archive = await archive_of(tmp_path, *bound("own", "a"), *bound("shared", driver="nfs.csi.moorings.dev"), text=text)
-    (refusal,) = copy_step(archive, config_of(text), ALL_LOST, "https://a").refusals
-    assert "the volumes pv-shared:" in refusal
-    assert not copy_step(archive, config_of(METAL), ALL_LOST, "https://a").refusals
-
-
 async def test_a_large_namespace_is_divided_without_separating_a_pods_claims(tmp_path):
     volumes = [obj for number in range(101) for obj in bound(f"c{number}")]
     archive = await archive_of(tmp_path, *volumes, pod("one", "a", "c0", "c1"), pod("two", "a", "c1", "c2"))
@@ -149,8 +140,8 @@ async def test_a_pod_that_has_got_another_volume_does_not_start_on_its_former_on
     assert names(archive, PODS) == ["one"]
 
 
-async def test_a_copy_has_backups_of_its_own(tmp_path):
+async def test_a_copy_that_release_0_4_has_restored_has_backups_of_its_own(tmp_path):
     archive = await archive_of(tmp_path)
     assert lineage_of(archive) == archive.uid
-    mark_as_copy(archive)
+    archive.add(CONFIG_MAPS, {"metadata": COPY_MARK._asdict()})
     assert lineage_of(await Archive.open(await archive.content())) != archive.uid

@@ -1,6 +1,7 @@
 """Finds a trial cluster, and deletes it with all its data."""
 
 import asyncio
+from contextlib import suppress
 from functools import partial
 
 from moorings_core.base.backoff import Backoff
@@ -15,9 +16,9 @@ from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
 from moorings_core.clusters.lifecycle.errors import Refused, StepFailed, listing
 from moorings_core.clusters.lifecycle.session import Options, open_session
 from moorings_core.ports.buckets import PARAMETER, BucketUnavailable
-from moorings_core.ports.errors import reason_of
+from moorings_core.ports.errors import MooringsError, reason_of
 from moorings_core.ports.findings import Finding
-from moorings_core.ports.provisioning import is_trial
+from moorings_core.ports.provisioning import DeletesBilled, is_trial
 
 STEP = "delete"
 PAUSES = Backoff(5.0, 60.0)
@@ -84,10 +85,16 @@ async def _delete_once(file: ClusterFile, uid: str) -> None:
     async with open_session(file, Options(), uid) as session:
         cloud = session.cloud
         assert cloud
-        await cloud.delete("deleting machines", list(cloud.machines.values()))
-        session.files.remove()
-        say("deleting load balancers, disks, snapshots and the network, which waits for whatever still uses them")
-        await in_thread(partial(cloud.provisioner.destroy, delete_disks=True))
+        try:
+            await cloud.delete("deleting machines", list(cloud.machines.values()))
+            session.files.remove()
+            say("deleting load balancers, disks, snapshots and the network, which waits for whatever still uses them")
+            await in_thread(partial(cloud.provisioner.destroy, delete_disks=True))
+        except MooringsError:
+            if isinstance(cloud.provisioner, DeletesBilled):
+                with suppress(MooringsError):  # the first reason is reported, and the next attempt meets the others
+                    await in_thread(partial(cloud.provisioner.delete_billed, delete_disks=True))
+            raise
         if cloud.buckets and uid in await in_thread(partial(_bucket_owners, file, cloud)):
             await in_thread(cloud.buckets.delete)
         await asyncio.sleep(LAG_SECONDS)

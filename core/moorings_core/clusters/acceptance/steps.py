@@ -178,7 +178,7 @@ class Trial:
 
     async def _stop_worker(self) -> str:
         disks = self._working_disks()
-        await self._cloud.resize(self._cloud.machines[self._worker])  # to its present type, which only stops it
+        await self._cloud.stop(self._cloud.machines[self._worker])
         for disk in disks:
             await disk.ready_pod(away_from=self._worker)
             await disk.verify()

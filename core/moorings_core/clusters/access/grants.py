@@ -17,6 +17,7 @@ from moorings_core.ports.objects import Object, Resource, annotation_of, key_of,
 
 from . import guards, objects
 from .objects import ALL_NAMESPACES, BINDING_PREFIX, EXPIRES, KEY, LABEL, NAMESPACE, Grant, Rights
+from .revocations import note_revocation
 
 BINDINGS = (ROLE_BINDINGS, CLUSTER_ROLE_BINDINGS)
 
@@ -114,6 +115,7 @@ def _deletion(resource: Resource, obj: Object) -> Delete:
 
 
 async def _delete(client: Client, deletions: Sequence[Delete]) -> None:
+    await note_revocation(client, (deletion.name for deletion in deletions if deletion.resource == SERVICE_ACCOUNTS))
     for deletion in deletions:
         with suppress(NotFound):
             await client.delete(deletion.resource, deletion.name, deletion.namespace, uid=deletion.uid)

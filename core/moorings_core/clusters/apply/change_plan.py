@@ -58,6 +58,7 @@ FIXED = (
     (r"services\.dns\.domain", "running pods have it in their resolv.conf"),
     (r"runtime\.backend", "running containers belong to the runtime"),
     (r"lab\.simulation\.podCIDRs", "simulated nodes and pods have their addresses from it"),
+    (r"lab\.kubernetes\.(upstream|source|kubeProxy|coreDNS|backends)", "the lab's programs follow from it"),
     (r"lab\.subnet", "nodes have their addresses from it"),
     (r"lab\.(switches|routers|links\.between|ipv6|nodes\[[^]]+\]\.switches)", "addresses and routes follow from it"),
     (r"lab\.profile", "all nodes' leases and timers follow it"),
@@ -73,7 +74,7 @@ RULES: Sequence[tuple[str, ApplyMethod, str]] = (
     (r"lab\.images", ApplyMethod.OBJECT, "loads the images that are new in the list"),
     (r"lab\.manifests", ApplyMethod.OBJECT, "applies the files that are new in the list"),
     (
-        r"lab\.mounts",
+        r"lab\.mounts|lab\.kubernetes\.flags(?:\..*)?",
         ApplyMethod.NODE,
         "from each node's next start: `moorings node poweroff {lab}/NODE`, then `moorings node start {lab}/NODE`",
     ),
@@ -88,7 +89,14 @@ RULES: Sequence[tuple[str, ApplyMethod, str]] = (
 def plan(old: ClusterConfig, new: ClusterConfig, lab: str, present: Collection[str]) -> Sequence[PlannedChange]:
     """Return how each change of a file is applied. lab: "" on hosts; present: the lab's nodes, including added ones. Pure."""
     changes = [change for change in changed_fields(old, new) if not is_within(change.path, ["machines"])]
-    return [_step(change, lab) for change in changes if not _is_done(change, present)]
+    steps = [_step(change, lab) for change in changes if not _is_done(change, present)]
+    return [_without_restart(step, lab) for step in steps] if new.lab.kubernetes.upstream else steps
+
+
+def _without_restart(step: PlannedChange, lab: str) -> PlannedChange:
+    if step.method not in RESTARTS:
+        return step
+    return PlannedChange(step.change, ApplyMethod.NEVER, f"{NEW_LAB.format(lab=lab)} (only moorings' core restarts with new settings)")
 
 
 def swapped_section(path: str) -> Section | None:

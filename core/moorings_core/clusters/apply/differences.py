@@ -5,15 +5,16 @@ from dataclasses import dataclass
 
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.paging import all_of
-from moorings_core.client.resources import BACKEND_SWAPS, CONFIG_MAPS
+from moorings_core.client.resources import BACKEND_SWAPS
 from moorings_core.clusters.restarts.messages import restart_of
 from moorings_core.clusters.restarts.settings import config_of
-from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
+from moorings_core.config.cluster_map import FILE
 from moorings_core.config.passwords import insert_passwords
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.swaps.backend_swap import Spec, phase_of
+from moorings_core.ports.objects import Object
 from moorings_core.swaps.choice import Section
+from moorings_core.swaps.stored_file import read_config_map
 
 from . import drift
 from .change_plan import ApplyMethod, PlannedChange, restarts, swapped_section
@@ -24,7 +25,7 @@ from .site import Site
 
 @dataclass(frozen=True, slots=True)
 class Differences:
-    """How a cluster differs from the file `text`. sections: those to swap, in order. running: the swaps that have not ended."""
+    """How a cluster differs from the file `text`. sections: those to swap, in order. swaps: all BackendSwaps."""
 
     text: str
     stored_text: str
@@ -33,7 +34,7 @@ class Differences:
     changes: Sequence[PlannedChange]
     drifts: Sequence[Drift]
     sections: Sequence[Section]
-    running: Sequence[Spec]
+    swaps: Sequence[Object]
 
     def needs(self, *methods: ApplyMethod) -> bool:
         """Whether a difference is applied in one of these ways."""
@@ -52,7 +53,7 @@ class Differences:
 async def find_differences(client: Client, site: Site) -> Differences:
     """Compare a site's file with its cluster. Raises ApiError, ConfigError."""
     swaps = await all_of(client, BACKEND_SWAPS)  # before the file: a swap that ends in between is then seen in one of the two
-    config_map = await client.get(CONFIG_MAPS, NAME, NAMESPACE)
+    config_map = await read_config_map(client)
     stored_text = insert_passwords((config_map.get("data") or {}).get(FILE, ""), await read_passwords(client))
     stored = config_of(stored_text)
     text = site.text_beside(stored_text)
@@ -68,14 +69,20 @@ async def find_differences(client: Client, site: Site) -> Differences:
         method = ApplyMethod.AGENTS if request.process.startswith("node/") else ApplyMethod.SERVER
         drifts.append(Drift(request.title, "its restart is not confirmed yet", method))
     sections = {swapped_section(step.change.path) for step in changes} | {difference.section for difference in drifts}
-    running = [swap["spec"] for swap in swaps if not phase_of(swap).is_final]
-    ordered = sorted(filter(None, sections), key=lambda section: _rank(section, wanted))
-    return Differences(text, stored_text, stored, wanted, changes, drifts, ordered, running)
+    ordered = sorted(filter(None, sections), key=lambda section: _rank(section, stored, wanted))
+    return Differences(text, stored_text, stored, wanted, changes, drifts, ordered, swaps)
 
 
-def _rank(section: Section, wanted: ClusterConfig) -> tuple[int, int, str]:
+def new_default_class(stored: ClusterConfig, wanted: ClusterConfig) -> list[str]:
+    """Return the name of the class that becomes the default, if there is one."""
+    present = {entry.name for entry in stored.storage if entry.default}
+    return [entry.name for entry in wanted.storage if entry.default and entry.name not in present]
+
+
+def _rank(section: Section, stored: ClusterConfig, wanted: ClusterConfig) -> tuple[int, int, str]:
     """A cloud comes before the network and the gateway, which may need it, and goes after them. Storage, which is slow, is last."""
     users = ["network", "services", "dns", "gateway"]
     ports = ["store", *([*users, "cloud"] if wanted.cloud.backend == "none" else ["cloud", *users]), "storage"]
-    classes = [*(entry.name for entry in wanted.storage), section.name]  # removals follow the classes that replace them
+    # A new default comes first, so that there always is one. Removals follow the classes that replace them.
+    classes = [*new_default_class(stored, wanted), *(entry.name for entry in wanted.storage), section.name]
     return ports.index(section.port), classes.index(section.name), section.name

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -25,7 +25,7 @@ from moorings_core.swaps.backend_swap import Phase, Status
 from moorings_core.swaps.choice import PATHS, Section
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.storage.drift import moves_have_begun
-from moorings_core.swaps.swapping import Say
+from moorings_core.swaps.swap_planning import SwapStep, plan_next_swap
 
 from .change_plan import ApplyMethod, restarts, swapped_section
 from .differences import Differences
@@ -40,6 +40,7 @@ ON_HOSTS = {
     ApplyMethod.SERVER: "copy this file to every server's --config, and restart the servers",
     ApplyMethod.AGENTS: "restart the agents one after the other; pods keep running",
 }
+PREPARED = "the machines were prepared, and nothing else was changed"
 OWN = (*OF_SERVERS, *OF_AGENTS)
 
 
@@ -55,15 +56,16 @@ async def apply(site: Site, options: ApplyOptions, review: Review) -> None:
         _review_news(review, accepted, plan)
     await site.prepare()
     if is_partial:
-        rest, differences = await propose(site, options, checked=True)
-        _review_news(review, plan, rest)
+        accepted = plan
+        plan, differences = await propose(site, options, checked=True)
+        _review_news(review, accepted, plan)
     if differences is None:
         raise MooringsError("the server has stopped again: read its log, and repeat this command")
-    await connected(site.kubeconfig, lambda client: _run_steps(Execution(client, site, differences, options, review.report).steps()))
+    await connected(site.kubeconfig, lambda client: _run_steps(Execution(client, site, differences, options, review, plan).steps()))
 
 
-def _review_news(review: Review, accepted: Plan, rest: Plan) -> None:
-    """The user has agreed only to what could be known before the preparation."""
+def _review_news(review: Review, accepted: Plan, rest: Plan, outcome: str = PREPARED) -> None:
+    """The user has agreed only to what could be known before the earlier steps."""
     subjects = {step.subject for step in accepted.steps}
     losses = accepted.losses
 
@@ -71,47 +73,60 @@ def _review_news(review: Review, accepted: Plan, rest: Plan) -> None:
         return step.subject not in subjects or any(loss not in losses for loss in step.losses)
 
     if steps := [step for step in rest.steps if step.obstacles or is_new(step)]:
-        review = replace(review, output="text", write=say)
-        review.show(replace(rest, steps=steps))
-        review.require_consent(replace(rest, steps=steps), "the machines were prepared, and nothing else was changed")
+        replace(review, output="text", write=say).accepts(replace(rest, steps=steps), outcome)
 
 
 class Execution:
-    """The steps that remove some differences."""
+    """The steps that remove some differences. accepted: the plan that the user has seen."""
 
-    def __init__(self, client: Client, site: Site, differences: Differences, options: ApplyOptions, show: Say) -> None:
+    def __init__(self, client: Client, site: Site, differences: Differences, options: ApplyOptions, review: Review, accepted: Plan) -> None:
         self._client = client
         self._site = site
         self._differences = differences
         self._options = options
-        self._show = show
+        self._review = review
+        self._accepted = accepted
         self._restarts = RollingRestart(client, options.timeout, say)
         self._health = RolloutHealth(client, "apply", options.timeout, options.waivers, say)
 
     def steps(self) -> list[Step]:
         """Return the steps in their order."""
         differences = self._differences
-        swaps = {section: Step(str(section), partial(self._swap, section)) for section in differences.sections}
         steps = self._site.steps_before(differences.changes, self._options.timeout)
-        steps += [step for section, step in swaps.items() if section.port != "storage"]
+
+        def add_swaps(sections: Iterable[Section]) -> None:
+            for section in sections:
+                steps.append(Step(str(section), partial(self._swap, section, is_first=not steps)))
+
+        add_swaps(section for section in differences.sections if section.port != "storage")
         if any(swapped_section(step.change.path) is None for step in differences.changes):
             steps.append(Step("the stored settings", partial(store_file, self._client, differences.text)))
         if differences.needs(ApplyMethod.SERVER, ApplyMethod.AGENTS):
             steps.append(Step("restarts", self._restart_all))
-        steps += [step for section, step in swaps.items() if section.port == "storage"]
+        add_swaps(section for section in differences.sections if section.port == "storage")
         return steps + self._site.steps_after(self._client, differences.changes, self._options.timeout)
 
-    async def _swap(self, section: Section) -> str | None:
+    async def _swap(self, section: Section, *, is_first: bool) -> str | None:
         def may_go_on_alone(status: Status) -> bool:
             is_queued = status.get("phase") == Phase.PENDING and bool(status.get("waitingFor"))
             return section.port == "storage" and not self._options.wait and (is_queued or moves_have_begun(status))
 
-        spec = self._options.swap_spec(section, self._differences.text, self._site.drain_seconds)
-        status = await swapping.follow(self._client, spec, say, may_go_on_alone)
+        step = self._accepted_step(section) if is_first else await self._present_step(section)
+        status = await swapping.follow(self._client, step.spec, say, may_go_on_alone, step.notes)
         if status["phase"] != Phase.COMPLETED:
             say("the volumes move while their pods run: `moorings volume moves` shows their progress")
             return "going on in the cluster"
         return None
+
+    def _accepted_step(self, section: Section) -> SwapStep:
+        return next(step for step in self._accepted.steps if isinstance(step, SwapStep) and step.subject == str(section))
+
+    async def _present_step(self, section: Section) -> SwapStep:
+        """Earlier steps may have added nodes or replaced pods, and the cluster refuses a swap with losses that were not shown."""
+        spec = self._options.swap_spec(section, self._differences.text, self._site.drain_seconds)
+        step = await plan_next_swap(self._client, spec)
+        _review_news(self._review, self._accepted, replace(self._accepted, steps=[step]), f"{section} was not changed")
+        return step
 
     async def _restart_all(self) -> str | None:
         if not self._options.restart:
@@ -122,6 +137,7 @@ class Execution:
         # Processes that report nothing are taken to lack what the others lack.
         changed = {step.change.path for step in self._differences.changes} | {path for process in processes for path in process.outdated}
         await self._confirm_earlier_restarts(processes)
+        before_stopped_apply = await self._health.stored_baseline() if restarts(self._differences.changes) else None
         if not any(is_within(path, SIMULATION) for path in changed):  # these remove nodes and fail pods on purpose
             await self._health.record()
         left: list[Process] = []
@@ -131,9 +147,12 @@ class Execution:
             if present is not None and not await self._restart(present, changed):
                 left.append(present)
         await self._health.forget()
+        if before_stopped_apply:  # a corrected file has to heal what the wrong one has harmed
+            self._health.baseline = before_stopped_apply
+            await self._health.confirm("the restarts of this apply and an earlier one")
         for method, advice in ON_HOSTS.items():
             if titles := [process.title for process in left if process.is_server is (method is ApplyMethod.SERVER)]:
-                self._show(f"left to you: {advice}: {', '.join(titles)}")
+                self._review.report(f"left to you: {advice}: {', '.join(titles)}")
         return "partly left to you" if left else None
 
     async def _confirm_earlier_restarts(self, processes: Sequence[Process]) -> None:

@@ -14,12 +14,14 @@ from moorings_core.config.parameters import is_routed_outside
 from moorings_core.ports.losses import LossKind, Waiver
 from moorings_core.swaps import swap_planning
 from moorings_core.swaps.choice import Section
+from moorings_core.swaps.starting_point import equal_swap, starting_file
+from moorings_core.swaps.storage.future_claims import is_about_default
 
 from .change_plan import ApplyMethod, NotChangeable, PlannedChange, swapped_section
-from .differences import Differences, find_differences
+from .differences import Differences, find_differences, new_default_class
 from .options import ApplyOptions
 from .rolling_restart import RestartFailed, RestartTimeout, RollingRestart
-from .setting_losses import restart_losses, setting_losses
+from .setting_losses import eviction_losses, relabelling_placement, restart_losses, setting_losses, setting_refusals
 from .site import Site
 
 UNCHANGED = "the cluster already matches the file"
@@ -89,22 +91,31 @@ class _Planner:
         # The network is swapped before a cloud goes, but all checks see the cluster as it is now.
         needs_no_routes = differences.precedes(Section("network"), section) and not is_routed_outside(differences.wanted.network)
         spares_routes = section.port == "cloud" and needs_no_routes
-        if spares_routes:
+        spares_default = section.port == "storage" and any(
+            name != section.name for name in new_default_class(differences.stored, differences.wanted)
+        )
+        if spares_routes or spares_default:
             options = replace(options, waivers=options.waivers | {Waiver.ALLOW_STRANDING})
         spec = options.swap_spec(section, differences.text, self._site.drain_seconds)
-        is_running = spec in differences.running  # it has checked itself, and a dry run would queue behind it
-        step = await swap_planning.plan_swap(self._client, spec, differences.stored_text, checked=self._checked and not is_running)
+        is_running = equal_swap(differences.swaps, spec) is not None  # it has checked itself, and a dry run would queue behind it
+        text = starting_file(differences.stored_text, differences.swaps, spec)
+        step = await swap_planning.plan_swap(self._client, spec, text, checked=self._checked and not is_running)
         if spares_routes:
             step = replace(step, losses=[loss for loss in step.losses if loss.kind is not LossKind.ROUTE])
+        if spares_default:
+            step = replace(step, losses=[loss for loss in step.losses if not is_about_default(loss)], waivers=self._options.waivers)
         return replace(step, notes=[*(drift.text for drift in differences.drifts if drift.section == section), *step.notes])
 
     async def _settings(self) -> list[PlanStep]:
         differences = self._differences
+        placement = await relabelling_placement(self._client, differences)
         steps = []
         for planned in differences.changes:
             if planned.method is not ApplyMethod.MEMBER and swapped_section(planned.change.path) is None:
-                losses = await setting_losses(self._client, planned.change, differences.stored, differences.wanted)
-                steps.append(replace(field_step(planned), losses=losses, waivers=self._options.waivers))
+                losses = await setting_losses(self._client, planned.change, differences.stored, differences.wanted, placement)
+                step = field_step(planned)
+                refusals = [*step.refusals, *await setting_refusals(self._client, planned.change, differences.wanted)]
+                steps.append(replace(step, losses=losses, refusals=refusals, waivers=self._options.waivers))
         drifts = [drift for drift in differences.drifts if drift.section is None]
         return [*steps, *(PlanStep(drift.subject, drift.text, Method.RESTART, SCOPES[drift.method]) for drift in drifts)]
 
@@ -119,7 +130,9 @@ class _Planner:
             whole = replace(whole, losses=restart_losses(self._differences.wanted))
         if self._checked:
             try:
-                await RollingRestart(self._client, self._options.timeout, say).check(self._differences.text)
+                processes = await RollingRestart(self._client, self._options.timeout, say).check(self._differences.text)
+                if self._options.restart:
+                    whole = replace(whole, losses=[*whole.losses, *eviction_losses(processes)])
             except (RestartFailed, RestartTimeout) as error:
                 whole = replace(whole, refusals=[str(error)], error=type(error))
         return [*steps, whole] if whole.losses or whole.refusals else list(steps)

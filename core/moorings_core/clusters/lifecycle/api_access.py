@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Sequence
 from pathlib import Path
 
 import yaml
@@ -11,6 +12,7 @@ from moorings_core.base import atomic_files
 from moorings_core.base.addresses import url_host
 from moorings_core.client.admin_client import connected
 from moorings_core.client.http import HttpClient
+from moorings_core.client.kubeconfig import SERVERS_EXTENSION
 from moorings_core.client.resources import NAMESPACES
 from moorings_core.clusters.install import install_wait
 from moorings_core.config import installation
@@ -18,6 +20,7 @@ from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import uid_of
 
+from .copy_identity import is_copy
 from .errors import Refused
 from .hosts import Host
 
@@ -34,14 +37,14 @@ class ApiAccess:
         self.kubeconfig = kubeconfig
         self.url = ""
         self.is_direct = False
+        self._server_urls: list[str] = []
 
     @classmethod
     async def open(cls, config: ClusterConfig, server: Host, uid: str, directory: Path, seconds: float) -> ApiAccess:
         """Return the access once the API answers as this cluster's. Raises MooringsError."""
         text = await server.connection.read(f"cat {installation.SERVER_DATA / installation.ADMIN_KUBECONFIG}\n")
-        access = cls(text, directory / "kubeconfig")
-        addresses = dict.fromkeys((await server.connection.host_name(), server.server_address(config)))
-        urls = [f"https://{url_host(address)}:{config.server.port}" for address in addresses if address]
+        access = cls(_of_copy(text, uid) if is_copy(uid) else text, directory / "kubeconfig")
+        urls = await _urls_of(config, server)
         for url in urls:
             access.write(access.kubeconfig, url)
             if await access.answers():
@@ -54,10 +57,18 @@ class ApiAccess:
         await access._require_cluster(server, uid, seconds)
         return access
 
+    async def learn_servers(self, config: ClusterConfig, servers: Sequence[Host]) -> None:
+        """Have `write` list these servers, so that `cluster status` can ask another one. Raises ScriptFailed."""
+        if len(servers) > 1:
+            self._server_urls = [url for server in servers for url in await _urls_of(config, server)]
+
     def write(self, path: Path, url: str) -> None:
         """Write the administrator's kubeconfig with another URL. Raises OSError."""
         document = yaml.safe_load(self._admin_kubeconfig)
-        document["clusters"][0]["cluster"] |= {"server": url, "tls-server-name": SERVER_NAME}
+        cluster = document["clusters"][0]["cluster"]
+        cluster |= {"server": url, "tls-server-name": SERVER_NAME}
+        if self._server_urls:
+            cluster["extensions"] = [{"name": SERVERS_EXTENSION, "extension": {"urls": self._server_urls}}]
         atomic_files.write(path, yaml.safe_dump(document, sort_keys=False).encode())
 
     async def answers(self) -> bool:
@@ -81,3 +92,21 @@ class ApiAccess:
         except install_wait.NotReady as error:
             advice = "" if self.is_direct else f". This machine needs to reach {self.url}, or sshd there needs AllowTcpForwarding"
             raise install_wait.NotReady(f"{server.name}: {error}{advice}") from None
+
+
+def _of_copy(kubeconfig: str, uid: str) -> str:
+    """Give a copy's context, cluster and user other names, so that merging its kubeconfig replaces nothing of the original's."""
+    document = yaml.safe_load(kubeconfig)
+    suffix = f"-copy-{uid[:8]}"
+    for entry in (*document["clusters"], *document["users"], *document["contexts"]):
+        entry["name"] += suffix
+    for context in (entry["context"] for entry in document["contexts"]):
+        context["cluster"] += suffix
+        context["user"] += suffix
+    document["current-context"] += suffix
+    return yaml.safe_dump(document, sort_keys=False)
+
+
+async def _urls_of(config: ClusterConfig, server: Host) -> list[str]:
+    addresses = dict.fromkeys((await server.connection.host_name(), server.server_address(config)))
+    return [f"https://{url_host(address)}:{config.server.port}" for address in addresses if address]

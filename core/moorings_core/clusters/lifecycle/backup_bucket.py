@@ -9,6 +9,7 @@ from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.swaps.choice import config_of
 from moorings_core.swaps.stored_file import read_file
 
+from .cluster_text import CLUSTER_BACKUPS, needs_bucket
 from .errors import Refused
 
 
@@ -23,13 +24,17 @@ class BackupBucket:
         choice = config.machines.parameters.get(PARAMETER)
         is_declined = choice is False or config.server.backups.to or config.server.store.backend == "memory"
         self._buckets = None if is_declined else buckets
-        self._is_required = choice is True
+        self._holds_repository = needs_bucket(config)
+        self._is_required = choice is True or self._holds_repository
         self._is_in_use = False
         self.url = ""
         self.obstacle = ""
 
     async def inspect(self, client: Client | None, *, is_new: bool = False) -> None:
-        """Set `url`. is_new: the servers are about to start on a new or a restored store. Raises ApiError."""
+        """Set `url`. is_new: the servers are about to start on a new or a restored store. Raises ApiError, Refused."""
+        if self._buckets is None and self._holds_repository:
+            reason = f"only a cluster with pools on GCE or AWS, and without server.backups.to or `{PARAMETER}: false`, has its own bucket"
+            raise Refused(f"{CLUSTER_BACKUPS} needs a field `to`: {reason}")
         if self._buckets is None:
             return
         self._is_in_use = client is not None and config_of(await read_file(client)).server.backups.to == self._buckets.url
@@ -60,7 +65,8 @@ class BackupBucket:
         if self._is_in_use:
             say(f"warning: the servers back up to {self.url}, which could not be checked: {error}")
         elif self._is_required:
-            raise Refused(f"machines.parameters.{PARAMETER}: {error}") from error
+            field = CLUSTER_BACKUPS if self._holds_repository else f"machines.parameters.{PARAMETER}"
+            raise Refused(f"{field}: {error}") from error
         else:
             self.url = ""
             self.obstacle = str(error)

@@ -35,7 +35,7 @@ disk_of() {
 async def warn_if_unprotected(session: Session, bucket: BackupBucket, hosts: Sequence[Host]) -> None:
     """Raises ScriptFailed."""
     backups = session.config.server.backups
-    if bucket.url or backups.scheme:
+    if bucket.url or backups.scheme or session.config.server.cluster_backups.to:
         return
     remedy = "Set server.backups.to to a bucket or to a directory on other storage"
     if backups.to:

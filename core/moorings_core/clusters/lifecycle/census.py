@@ -119,6 +119,9 @@ class Census:
         if not self._is_restore:
             surplus = {machine.name for machine in self.pools.surplus if SERVER in machine.roles}
             unseen = sorted(surplus - by_name(self._survey.hosts).keys())
+            cloud = self._session.cloud
+            if cloud and cloud.exists:
+                unseen += [f"a machine in {zone}" for zone in cloud.unreachable_zones]
             server_guards.require_store(self.servers, self._survey.hosts, unseen, self._session.file.path, has_quorum=self._has_quorum)
 
     def _missed(self) -> list[tuple[Target, str]]:

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from moorings_core.base.terminal.plans import Method, PlanStep
-from moorings_core.base.terminal.progress import step
+from moorings_core.base.terminal.progress import say, step
 from moorings_core.base.threads import in_thread
 from moorings_core.ports.machines import SERVER
 from moorings_core.ports.provisioning import CloudResource, MachineState
@@ -20,6 +20,7 @@ class CloudAccess:
         self._session = session
         self._stopped: list[Launch] = []
         self._is_repaired = False
+        self._has_warned = False
         self.infrastructure: Sequence[CloudResource] = ()
         self.is_missing = False
 
@@ -30,6 +31,10 @@ class CloudAccess:
         if cloud is None:
             return await session.survey(session.listed_targets())
         pools = await in_thread(cloud.plan)
+        if cloud.exists and cloud.unreachable_zones and not self._has_warned:
+            self._has_warned = True
+            advice = "as soon as it is back, `moorings apply` deletes those that were replaced"
+            say(f"warning: the cloud can't list {', '.join(cloud.unreachable_zones)}, so any machines there count as lost; {advice}")
         self.infrastructure = await in_thread(cloud.provisioner.plan)
         self._stopped = [launch for launch in pools.launches if launch.existing and SERVER in launch.pool.roles]
         if self._stopped:

@@ -1,6 +1,7 @@
 """`moorings cluster delete` in a cloud. Servers go first, because they would create load balancers and disks again."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from functools import partial
 
 from moorings_core.base.terminal.plans import Method, PlanStep
@@ -9,7 +10,7 @@ from moorings_core.base.threads import in_thread
 from moorings_core.ports.buckets import BucketUnavailable, HasBuckets
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.machines import SERVER
-from moorings_core.ports.provisioning import CloudResource, FindsKeptDisks, KeptDisks
+from moorings_core.ports.provisioning import CloudResource, DeletesBilled, FindsKeptDisks, KeptDisks
 
 from .cloud_machines import CloudMachines
 from .errors import StepFailed, listing
@@ -32,6 +33,7 @@ class CloudDeletion:
         self._unnamed: list[str] = []
         self._left: list[CloudResource] = []
         self._has_deleted = False
+        self._failures: list[str] = []
         self.has_cluster = cloud.exists
 
     async def plan(self) -> list[PlanStep]:
@@ -46,18 +48,19 @@ class CloudDeletion:
         return [PlanStep("leftovers", "of an earlier deletion", Method.DELETE)] if self.has_cluster and not steps else steps
 
     async def run(self) -> None:
-        """Delete it all. What tells the UID to a repeated command goes last: the network, or without one the bucket."""
+        """Delete it all. What tells the UID to a repeated command goes last: the network, or without one the bucket.
+
+        After a failure, all else that is billed is still deleted. Raises StepFailed with all failures.
+        """
         if self.has_cluster:
-            await self._delete_machines()
-            self._session.files.remove()
-            await in_thread(self._delete_buckets)
-            with step("load balancers, routes, firewall and network"):
-                await in_thread(partial(self._cloud.provisioner.destroy, delete_disks=self._delete_data))
+            await self._delete_cluster()
         elif self._delete_data and self._left:
-            with step("deleting kept data"):
-                await in_thread(self._delete_kept)
+            await self._delete_kept()
         else:
             return
+        if self._failures:
+            heading = "the deletion is incomplete. Correct this, then repeat the command"
+            raise StepFailed(f"{listing(heading, dict.fromkeys(self._failures))}\n{await in_thread(self._remainder)}")
         self._has_deleted = True
         self._left = await in_thread(self._resources)
 
@@ -108,22 +111,54 @@ class CloudDeletion:
         resources = [resource for uid in self._owners for resource in self._cloud.provisioner_of(uid).resources()]
         return [*resources, *(CloudResource("bucket", url, "backups of the store") for url in self._own_buckets().values())]
 
+    def _remainder(self) -> str:
+        try:
+            machines = [f"machine {machine.name}" for machine in self._cloud.provisioner.machines()]
+            return listing("what remains", [*machines, *map(str, self._resources())])
+        except MooringsError as error:
+            return f"what remains can't be listed: {error}"
+
+    @contextmanager
+    def _attempt(self) -> Iterator[None]:
+        try:
+            yield
+        except MooringsError as error:
+            self._failures.append(str(error))
+
+    async def _delete_cluster(self) -> None:
+        provisioner = self._cloud.provisioner
+        await self._delete_machines()
+        if not self._failures and not self._cloud.unreachable_zones:
+            self._session.files.remove()
+        if isinstance(provisioner, DeletesBilled):
+            with self._attempt(), step("load balancers, addresses and other billed resources"):
+                await in_thread(partial(provisioner.delete_billed, delete_disks=self._delete_data))
+        await in_thread(self._delete_buckets)
+        if not self._failures:
+            with self._attempt(), step("routes, firewall and network"):
+                await in_thread(partial(provisioner.destroy, delete_disks=self._delete_data))
+
     async def _delete_machines(self) -> None:
         cloud = self._cloud
-        await cloud.delete("deleting servers", [machine for machine in cloud.machines.values() if SERVER in machine.roles])
-        # Listed again: a server may have replaced a machine meanwhile.
-        await cloud.delete("deleting nodes", await in_thread(cloud.provisioner.machines))
-        if remaining := await in_thread(cloud.provisioner.machines):
-            raise StepFailed(f"the cloud still has the machine {remaining[0].name}: repeat this command")
+        with self._attempt():
+            await cloud.delete("deleting servers", [machine for machine in cloud.machines.values() if SERVER in machine.roles])
+        with self._attempt():
+            # Listed again: a server may have replaced a machine meanwhile.
+            machines = await in_thread(cloud.provisioner.machines)
+            await cloud.delete("deleting nodes", [machine for machine in machines if not (self._failures and SERVER in machine.roles)])
+            if not self._failures and (remaining := await in_thread(cloud.provisioner.machines)):
+                raise StepFailed(f"the cloud still has the machine {remaining[0].name}")
 
-    def _delete_kept(self) -> None:
+    async def _delete_kept(self) -> None:
         for uid in self._owners:
-            self._cloud.provisioner_of(uid).destroy(delete_disks=True)
-        self._delete_buckets()
+            with self._attempt(), step("deleting kept data"):
+                await in_thread(partial(self._cloud.provisioner_of(uid).destroy, delete_disks=True))
+        await in_thread(self._delete_buckets)
 
     def _delete_buckets(self) -> None:
-        for uid in self._own_buckets() if self._delete_data else ():
+        for uid, url in self._own_buckets().items() if self._delete_data else ():
             provisioner = self._cloud.provisioner_of(uid)
             assert isinstance(provisioner, HasBuckets)
-            provisioner.buckets().delete()
-            del self._buckets[uid]
+            with self._attempt(), step(f"deleting {url}"):
+                provisioner.buckets().delete()
+                del self._buckets[uid]

@@ -11,7 +11,15 @@ from moorings_core.base.terminal.progress import say
 from moorings_core.base.threads import in_thread
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.machines import SshConfig
-from moorings_core.ports.provisioning import DEFAULT_USER, AuthorizesKeys, HostKeysUnavailable, Machine, PacesHostKeys, Provisioner
+from moorings_core.ports.provisioning import (
+    DEFAULT_USER,
+    AuthorizesKeys,
+    HostKeysUnavailable,
+    KeepsHostKeys,
+    Machine,
+    PacesHostKeys,
+    Provisioner,
+)
 
 from .local_files import LocalFiles, public_key
 from .ssh import Connection, KeyRefused, ScriptFailed, SshClient, Unreachable, path_option
@@ -25,6 +33,7 @@ KEY_ADVICE = "Copy the key from the machine that created the cluster, or name yo
 FIREWALL_ADVICE = "Check that machines.allowFrom has your address, and the machine's console"
 NOT_PUBLISHED = (
     "the cloud has not published its SSH host keys. Check the machine's console. "
+    "If it has run for long, a reboot publishes them again. "
     "If it has booted and has never been part of the cluster, delete it in the cloud and repeat this command"
 )
 
@@ -67,6 +76,7 @@ class CloudLogins:
         self._host_keys: dict[str, HostKeys] = {}
         self._deadlines: dict[str, float] = {}
         self._created: set[str] = set()
+        self._may_keep_keys = True
         self.user = ssh.user or DEFAULT_USER
         self.keyless: set[str] = set()
         """The machines that a dry run would have had to give the key"""
@@ -147,4 +157,15 @@ class CloudLogins:
         if is_booting or not remembered.exists():
             await connection.read(AWAIT_CLOUD_INIT)
         atomic_files.write(remembered, lines)
+        await self._keep_in_cloud(provisioner, machine, [line.partition(" ")[2] for line in lines.decode().splitlines()])
         return connection
+
+    async def _keep_in_cloud(self, provisioner: Provisioner, machine: Machine, keys: Sequence[str]) -> None:
+        if self._dry_run or not self._may_keep_keys or not isinstance(provisioner, KeepsHostKeys):
+            return
+        try:
+            await in_thread(partial(provisioner.keep_host_keys, machine, keys))
+        except MooringsError as error:
+            if self._may_keep_keys:
+                say(f"warning: SSH host keys can't be saved in the cloud, so other workstations may not find them later: {error}")
+            self._may_keep_keys = False

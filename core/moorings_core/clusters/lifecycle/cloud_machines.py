@@ -8,7 +8,7 @@ from dataclasses import replace
 from functools import partial
 
 from moorings_core.base.component_helpers.node_removal import Placement
-from moorings_core.base.terminal.progress import say
+from moorings_core.base.terminal.progress import say, step
 from moorings_core.base.threads import in_thread
 from moorings_core.config import backends
 from moorings_core.ports.buckets import Buckets, HasBuckets
@@ -22,18 +22,23 @@ from moorings_core.ports.provisioning import (
     Provisioner,
     ProvisionerBackend,
     ProvisioningContext,
+    ReportsOutages,
     ResizesMachines,
     ZoneExhausted,
 )
 
 from .cloud_logins import CloudLogins
 from .cluster_text import ClusterFile
-from .errors import Refused, StepFailed
+from .errors import NotCreated, Refused, StepFailed, restore_command
 from .hosts import Target
 from .local_files import LocalFiles
 from .parallel import for_all
 from .pools import Launch, PoolPlan, Unwanted, labels_of_pool, plan_pools
 from .ssh import Connection, SshClient
+
+
+class NotResized(StepFailed):
+    """A resize has failed, and the machine runs with its former type."""
 
 
 class CloudMachines:
@@ -52,6 +57,8 @@ class CloudMachines:
         self.logins = CloudLogins(file.ssh, self.files, dry_run=dry_run)
         self.provisioner = self._backend.create(ProvisioningContext(file.config, self.uid, self.logins.user))
         self.machines = {machine.name: machine for machine in self.provisioner.machines()}
+        self.unreachable_zones = tuple(self.provisioner.unreachable_zones()) if isinstance(self.provisioner, ReportsOutages) else ()
+        """Any machines there are missing in `machines`"""
         self._launched: set[str] = set()
         self.placement = Placement((), (), ())
         """Decides which machines of a shrinking pool go"""
@@ -63,6 +70,15 @@ class CloudMachines:
         """Those for backups of the store, if the cloud has any."""
         return self.provisioner.buckets() if isinstance(self.provisioner, HasBuckets) else None
 
+    def require_machines(self) -> None:
+        """Raise NotCreated if the cluster is known to have none."""
+        name = self._file.config.name
+        if not self.exists:
+            raise NotCreated.of(name, self._file.path)
+        if not self.machines and not self.unreachable_zones:
+            advice = f"{restore_command(self._file.path)} restores it, and `moorings cluster create` starts an empty one"
+            raise NotCreated(f"the cluster {name} has no machines: {advice}")
+
     def provisioner_of(self, uid: str) -> Provisioner:
         """Return the provisioner of this cluster, or of an earlier one with its name. Raises MooringsError."""
         return self.provisioner if uid == self.uid else self._backend.create(ProvisioningContext(self._file.config, uid))
@@ -71,7 +87,9 @@ class CloudMachines:
         """replaced: further machines that get successors. Blocks. Raises MooringsError."""
         config = self._file.config
         zones = () if all(pool.zones for pool in config.machines.pools) else self.provisioner.default_zones()
-        unwanted = Unwanted([*self.replaced, *replaced], self.idle_servers)
+        if not self.exists:
+            zones = [zone for zone in zones if zone not in self.unreachable_zones] or zones
+        unwanted = Unwanted([*self.replaced, *replaced], self.idle_servers, zones=self.unreachable_zones if self.exists else ())
         planner = partial(plan_pools, config.name, config.machines.pools, list(self.machines.values()), zones, self.placement)
         plan = planner(unwanted)
         return planner(replace(unwanted, deviating=self.deviations())) if plan.surplus else plan
@@ -90,16 +108,47 @@ class CloudMachines:
 
     def is_resizable(self, machine: Machine) -> bool:
         """Whether it is a server that needs nothing but another type, and can get that. Blocks. Raises MooringsError."""
-        pool = self._pool_of(machine)
+        pool = self.pool_of(machine)
         if SERVER not in machine.roles or (pool.zones and machine.zone not in pool.zones):
             return False
         return isinstance(self.provisioner, ResizesMachines) and self.provisioner.can_resize(machine, pool)
 
-    async def resize(self, machine: Machine) -> None:
-        """Stop a machine, and give it its pool's type. Raises MooringsError."""
+    async def stop(self, machine: Machine) -> None:
+        """Stop a machine that has its pool's type. A provisioner offers that only as the first half of a resize. Raises MooringsError."""
         assert isinstance(self.provisioner, ResizesMachines)
-        await in_thread(partial(self.provisioner.resize_machine, machine, self._pool_of(machine)))
+        await in_thread(partial(self.provisioner.resize_machine, machine, self.pool_of(machine)))
         self.machines[machine.name] = replace(machine, state=MachineState.STOPPED)
+
+    async def resize(self, machine: Machine) -> None:
+        """Restart a machine with its pool's type. Raises NotResized if it runs with its former type again, else StepFailed."""
+        try:
+            await self._restart_as(machine, self.pool_of(machine))
+        except MooringsError as error:
+            raise await self.undo_resize(machine, str(error)) from error
+
+    async def undo_resize(self, machine: Machine, reason: str) -> StepFailed:
+        """Start a machine with the type that it had, and return the error that tells the user of the outcome."""
+        failure = f"{machine.name} could not be resized: {reason.rstrip('.')}"
+        if not machine.type:
+            return StepFailed(f"{failure}. It may be stopped: write its former type in its pool, and repeat this command")
+        former = replace(self.pool_of(machine), type=machine.type)
+        try:
+            with step(f"returning {machine.name} to the type {machine.type}"):
+                types = {present.name: present.type for present in await in_thread(self.provisioner.machines)}
+                await (self._start if types.get(machine.name) == machine.type else self._restart_as)(machine, former)
+        except MooringsError as error:
+            return StepFailed(f"{failure}. It does not start with its former type {machine.type} either: {error}. Repeat this command")
+        return NotResized(f"{failure}. It runs with its former type {machine.type} again")
+
+    async def _restart_as(self, machine: Machine, pool: PoolConfig) -> None:
+        assert isinstance(self.provisioner, ResizesMachines)
+        await in_thread(partial(self.provisioner.resize_machine, machine, pool))
+        await self._start(machine, pool)
+
+    async def _start(self, machine: Machine, pool: PoolConfig) -> None:
+        self.logins.forget(machine.name, is_gone=False)
+        self.machines[machine.name] = await in_thread(partial(self.provisioner.create_machine, machine.name, pool, machine.zone))
+        self._launched.add(machine.name)
 
     async def ensure_infrastructure(self) -> ClusterSettings:
         """Create the SSH key, and all that machines need. Raises MooringsError."""
@@ -138,10 +187,14 @@ class CloudMachines:
 
     def target(self, machine: Machine) -> Target:
         """Return a machine as a host."""
-        pool = self._pool_of(machine)
+        pool = self.pool_of(machine)
         labels = labels_of_pool(pool)
         address = machine.external_address or machine.internal_address
         return Target(address, machine.name, pool.roles, (machine.internal_address,), labels, pool.taints, pool.name, machine.provider_id)
+
+    def running_targets(self) -> list[Target]:
+        """Return the machines that run, whether or not the file still has room for them."""
+        return [self.target(machine) for machine in self.machines.values() if machine.state == MachineState.RUNNING]
 
     def is_unseen(self, name: str) -> bool:
         """Whether this workstation has neither logged in to a machine nor waited for it, so that it may still be booting."""
@@ -152,7 +205,8 @@ class CloudMachines:
         is_booting = is_patient or target.name in self._launched
         return await self.logins.connect(ssh, self.provisioner, self.machines[target.name], seconds if is_booting else 0)
 
-    def _pool_of(self, machine: Machine) -> PoolConfig:
+    def pool_of(self, machine: Machine) -> PoolConfig:
+        """Return a machine's pool, or one with only its name and roles if the file no longer has it."""
         pools = (pool for pool in self._file.config.machines.pools if pool.name == machine.pool)
         return next(pools, PoolConfig(machine.pool, roles=machine.roles))
 

@@ -17,13 +17,14 @@ from moorings_core.config import read
 from moorings_core.config.cluster_file import with_store
 from moorings_core.config.machines_checks import server_count
 from moorings_core.config.validation import validate
-from moorings_core.ports.cluster import ClusterConfig, StoreConfig
+from moorings_core.ports.cluster import ClusterBackupsConfig, ClusterConfig, StoreConfig
 from moorings_core.ports.machines import SshConfig
 from moorings_core.ports.provisioning import ClusterSettings
 
 from .errors import Refused
 
 BACKUPS = "server.backups"
+CLUSTER_BACKUPS = "server.clusterBackups"
 ETCD_PKI = "/etc/moorings/etcd"
 ETCD_CLIENT_PORT = 2379
 ETCD_PEER_PORT = 2380
@@ -60,6 +61,23 @@ def has_own_etcd(config: ClusterConfig) -> bool:
     return server_count(config.machines) > 1 and "endpoints" not in config.server.store.parameters
 
 
+def needs_bucket(config: ClusterConfig) -> bool:
+    """Whether the scheduled backups of the whole cluster go to its own bucket."""
+    schedule = config.server.cluster_backups
+    return schedule.server_identity and not schedule.to
+
+
+def repository_url(schedule: ClusterBackupsConfig, bucket: str) -> str:
+    """Return the repository of a schedule, or "" if it is off. bucket: the cluster's own."""
+    return f"{bucket}/cluster" if schedule.server_identity and not schedule.to else schedule.to.rstrip("/")
+
+
+def schedule_password_file(file: ClusterFile) -> Path | None:
+    """Return the file with the password of server.clusterBackups, if one is named."""
+    name = file.config.server.cluster_backups.password_file
+    return file.path.parent / os.path.expanduser(name) if name else None
+
+
 def store_on(servers: Collection[str], parameters: Mapping[str, object]) -> StoreConfig:
     """Return the store for the etcd on the servers at these addresses."""
     endpoints = [f"https://{url_host(address)}:{ETCD_CLIENT_PORT}" for address in sorted(servers)]
@@ -70,6 +88,9 @@ def store_on(servers: Collection[str], parameters: Mapping[str, object]) -> Stor
 def completed(file: ClusterFile, servers: Collection[str], settings: ClusterSettings, bucket: str = "") -> str:
     """Return the text for the cluster. servers: their addresses. bucket: for backups, if the file names no place."""
     text = file.text if file.config.server.backups.to else _with_bucket(file.text, bucket)
+    if needs_bucket(file.config):
+        schedule = cast("Mapping[str, object]", settings_of(text, [CLUSTER_BACKUPS])[CLUSTER_BACKUPS])
+        text = with_settings(text, {CLUSTER_BACKUPS: {**schedule, "to": repository_url(file.config.server.cluster_backups, bucket)}})
     if has_own_etcd(file.config):
         text = with_store(text, "etcd", store_on(servers, file.config.server.store.parameters).parameters)
     if settings == ClusterSettings():

@@ -10,16 +10,17 @@ from moorings_core.base.terminal.plans import Method, Plan, PlanStep
 from moorings_core.base.terminal.progress import say, step
 from moorings_core.base.threads import in_thread
 from moorings_core.base.values.taints import parse_taint
-from moorings_core.client.drain import read_placement
 from moorings_core.client.http import HttpClient
 from moorings_core.ports.machines import NODE, SERVER
 from moorings_core.ports.provisioning import ClusterSettings
 from moorings_core.swaps.choice import config_of
+from moorings_core.swaps.node_needs import placement_with_needs
 from moorings_core.swaps.stored_file import read_file
 
 from . import host_setup, server_data, server_health
 from .api_access import ApiAccess
 from .backup_bucket import BackupBucket
+from .backup_repository import connect_schedule
 from .census import Census
 from .cluster_text import completed
 from .errors import Refused, StepFailed, listing
@@ -27,7 +28,7 @@ from .host_checks import packages_for
 from .hosts import Host, by_name, servers_of
 from .infrastructure_steps import access_steps, launch_step, resource_step
 from .inventory import read_inventory
-from .nodes import NodeInstaller, entry_of
+from .nodes import NodeInstaller, entry_of, label_patch
 from .parallel import for_all
 from .pools import labels_of_pool
 from .restic_files import ResticFiles
@@ -44,7 +45,8 @@ class Growth(Census):
         self._seed = seed
         self._may_retire = may_retire
         self._bundles = session.bundles
-        self._restic = ResticFiles(session.file.restic_files, session.directory)
+        schedule = session.config.server.cluster_backups
+        self._restic = ResticFiles(session.file.restic_files, session.directory, on_servers=bool(schedule.to) or schedule.server_identity)
         self.bucket = BackupBucket(session.config, session.cloud.buckets if session.cloud else None)
 
     async def inspect(self) -> None:
@@ -113,20 +115,23 @@ class Growth(Census):
     async def placement(self) -> Placement:
         """Return where pods and volumes are, and count on the nodes that `run` adds or changes. Raises ApiError."""
         assert self.client
-        placement = await read_placement(self.client, self.leaving)
+        placement = await placement_with_needs(self.client, self.leaving, self._session.config)
         for launch in self.pools.launches:
             if NODE in launch.pool.roles:
                 placement.expect(launch.name, labels_of_pool(launch.pool), list(map(parse_taint, launch.pool.taints)), launch.zones[0])
         for host in self.hosts:
             if host.is_node and self.inventory.get(host.name) != entry_of(host.target):
                 placement.expect(host.name, host.target.labels, list(map(parse_taint, host.target.taints)))
+                placement.expect_labels(host.name, self._label_patch(host))
         return placement
+
+    def _label_patch(self, host: Host) -> dict[str, str | None]:
+        return label_patch(self.inventory.get(host.name), host.target)
 
     def _update_step(self, placement: Placement, host: Host) -> PlanStep:
         previous = self.inventory.get(host.name) or entry_of(host.target)
-        labels = {**dict.fromkeys(previous.labels), **host.target.labels}
         taints = [parse_taint(taint) for taint in host.target.taints if taint not in previous.taints]
-        losses = placement.relabelling_losses(host.name, labels, taints)
+        losses = placement.relabelling_losses(host.name, self._label_patch(host), taints)
         waivers = self._session.options.waivers
         method = Method.DRAIN if placement.pods_evicted_by(host.name, taints) else Method.LIVE
         return PlanStep(f"node {host.name}", "update its labels, taints or address", method, losses=losses, waivers=waivers)
@@ -152,6 +157,7 @@ class Growth(Census):
         await self._restic.copy(self.hosts)
         change = ServerChange(session, self.servers)
         self.api, self.client = await change.extend(self._completed(settings), self._seed)
+        await self.api.learn_servers(session.config, servers_of(self.hosts))
         self.api.write(session.files.kubeconfig, self.api.url)
         await server_health.uncordon(self.client)
         nodes = NodeInstaller(self.client, session.config, self.hosts, options.timeout, is_restore=self._is_restore)
@@ -164,6 +170,7 @@ class Growth(Census):
             raise StepFailed(listing("the servers run, but these hosts have not joined", missed))
         if not self._seed:
             await server_health.finish(self.client, options)
+            await connect_schedule(session.file, self.client, self.bucket.url)
         if len({(host.facts.platform, host.facts.current) for host in self.hosts}) > len({host.facts.platform for host in self.hosts}):
             say(f"warning: the hosts run different releases; `moorings cluster upgrade -f {session.file.path}` brings all to this one")
         return self.api, self.client

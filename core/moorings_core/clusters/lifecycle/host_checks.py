@@ -127,6 +127,8 @@ def _ports(config: ClusterConfig, host: Host) -> Iterator[Finding]:
 
 def _runtime(config: ClusterConfig, host: Host) -> Iterator[Finding]:
     facts = host.facts
+    if facts.cgroup_problem:
+        yield obstacle(f"pods can't start on it, because {facts.cgroup_problem}")
     if facts.is_cri_disabled:
         advice = 'remove "cri" from disabled_plugins in /etc/containerd/config.toml, then `systemctl restart containerd`'
         yield obstacle(f"containerd's CRI plugin is disabled, as Docker's package leaves it: {advice}")

@@ -10,6 +10,7 @@ from ipaddress import IPv4Interface, IPv4Network, IPv6Interface, IPv6Network, ip
 
 from moorings_core.clusters.bundles.platforms import PYTHONS, Platform
 from moorings_core.config import installation
+from moorings_core.kernel import cgroup_tree
 from moorings_core.kubernetes.store import active_store
 from moorings_core.volumes.volume_backups import COPIED_RESTIC
 
@@ -58,6 +59,8 @@ section routes6; ip -6 -j route
 section tcp; cat /proc/net/tcp /proc/net/tcp6 | grep ' {TCP_LISTEN} '
 section udp; cat /proc/net/udp /proc/net/udp6
 section swap; tail -n +2 /proc/swaps
+section cgroups; {cgroup_tree.LISTING}
+section writable-cgroups; ({cgroup_tree.IS_WRITABLE}) && echo yes
 section free; df -Pk /opt | tail -n 1
 section cni; ls /etc/cni/net.d
 section cri; grep -E '^[[:space:]]*disabled_plugins.*(cri)' /etc/containerd/config.toml
@@ -126,6 +129,8 @@ class HostFacts:
     """Of its kernel; none if that can't be told"""
     unfinished_packages: frozenset[str] = frozenset()
     """Their programs may be there, but dpkg has not configured them"""
+    cgroup_problem: str = ""
+    """Why containers can't get cgroups"""
 
     @property
     def stored_cluster(self) -> str:
@@ -172,6 +177,7 @@ def parse(output: str, before: float, after: float) -> HostFacts:
         addresses=dict(_addresses(text["addresses"])),
         routes=_routes(text["routes"], text["routes6"]),
         ports=frozenset((*_ports("TCP", lines["tcp"]), *_ports("UDP", lines["udp"]))),
+        cgroup_problem=cgroup_tree.problem(text["cgroups"], is_writable=bool(text["writable-cgroups"])),
         has_swap=bool(text["swap"]),
         free_bytes=int(text["free"].split()[-3]) << 10 if text["free"] else 0,
         cni_files=tuple(lines["cni"]),

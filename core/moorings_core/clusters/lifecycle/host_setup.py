@@ -7,6 +7,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
 from functools import partial
 
+from moorings_core.clusters import trials
+from moorings_core.clusters.trials import rules
 from moorings_core.config import installation
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.volumes.volume_backups import COPIED_RESTIC
@@ -49,6 +51,15 @@ async def prepare(config: ClusterConfig, hosts: Sequence[Host], uid: str, bundle
     promoted = [host for host in servers.wanted if host.facts.current and "server" not in host.facts.units and not host.target.pool]
     await for_all("preparing new servers", by_name(promoted), bundles.add_server_wheels)
     await for_all("installing moorings", by_name([host for host in new if host.facts.current != bundles.of(host).release]), install)
+    nodes = [host for host in hosts if host.is_node and "agent" not in host.facts.units]
+    await for_all("trying the nodes' rules and a container", by_name(nodes), partial(_run_trials, config))
+
+
+async def _run_trials(config: ClusterConfig, host: Host) -> None:
+    """They need moorings on the host, so they can't be part of the preflight. A release without them is taken as it is."""
+    python = f"{CURRENT}/bin/python"
+    command = shlex.join([python, "-I", "-m", trials.__name__, *rules.trials_of(config)])
+    await host.connection.change(f"if {python} -I -c 'import {trials.__name__}' 2>/dev/null; then {command}; fi\n")
 
 
 async def record_servers(config: ClusterConfig, hosts: Sequence[Host], uid: str) -> None:

@@ -2,8 +2,10 @@
 
 from collections.abc import AsyncIterator, Collection, Sequence
 from contextlib import asynccontextmanager
+from functools import partial
 
 from moorings_core.base.terminal.plans import PlanStep
+from moorings_core.base.threads import in_thread
 from moorings_core.clusters.apply.change_plan import PlannedChange
 from moorings_core.clusters.apply.site import Site, Step
 from moorings_core.clusters.restarts.settings import settings_of, with_settings
@@ -12,8 +14,9 @@ from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.losses import Waiver
 from moorings_core.swaps import stored_file
 
+from .account_review import growth_steps
 from .cluster_text import ClusterFile
-from .errors import NotCreated, restore_command
+from .errors import NotCreated
 from .growth import Growth
 from .renewal import Renewal
 from .session import Options, Session, open_session
@@ -39,15 +42,14 @@ class MachinesSite(Site):
     async def inspect(self) -> None:
         """Read the cloud, the hosts and the cluster. Changes nothing. Raises MooringsError."""
         session = self._session
-        if session.cloud and not session.cloud.machines:
-            if session.cloud.exists:
-                advice = f"{restore_command(session.file.path)} restores it, and `moorings cluster create` starts an empty one"
-                raise NotCreated(f"the cluster {session.config.name} has no machines: {advice}")
-            raise NotCreated.of(session.config.name, session.file.path)
+        if session.cloud:
+            session.cloud.require_machines()
         await self._growth.inspect()
         if not session.uid:
             raise NotCreated.of(session.config.name, session.file.path)
         self.preparation = await self._growth.plan()
+        if session.cloud and not self._growth.access.is_missing:
+            self.preparation = [*self.preparation, *await in_thread(partial(growth_steps, session.cloud))]
         self._changes_servers = self._growth.changes_servers
         self.has_api = self._growth.api is not None
         if self._growth.api:

@@ -25,11 +25,13 @@ from moorings_core.ports.errors import Conflict
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.machines import POOL_LABEL
 from moorings_core.ports.objects import Object, labels_of, name_of, resource_version_of
+from moorings_core.swaps.label_handover import prepare_successors
 
 from . import scripts
 from .errors import Refused, StepFailed
 from .hosts import Host, Target, by_name, servers_of
 from .inventory import Entry, read_inventory, update_inventory
+from .node_trust import FORGET_SCRIPT, has_other_authority
 from .parallel import for_all
 
 TOKEN_SECONDS = 3600
@@ -93,7 +95,11 @@ class NodeInstaller:
         new = {host.name: Entry(host.target.address, host.target.pool, {}, []) for host in self._hosts if host.name not in self._inventory}
         await update_inventory(self._client, new)
         pending = [host for host in self._hosts if not self._is_settled(host)]
-        await for_all("starting nodes", by_name(host for host in pending if not self._evicting_taints(host)), self._converge)
+        undrained = [host for host in pending if not self._evicting_taints(host)]
+        relabelled = {host.name: patch for host in pending if (patch := self._changed_labels(host))}
+        await for_all("starting nodes", by_name(host for host in undrained if host.name not in relabelled), self._converge)
+        await prepare_successors(self._client, relabelled, self._seconds)
+        await for_all("updating nodes", by_name(host for host in undrained if host.name in relabelled), self._converge)
         for host in filter(self._evicting_taints, pending):  # last, because the other nodes may have to take their pods
             say(f"draining {host.name} for its new taints")
             async with drained_for_taints(self._client, host.name, self._evicting_taints(host), self._seconds, say, waivers):
@@ -125,6 +131,14 @@ class NodeInstaller:
         present = {(taint["key"], taint.get("value", ""), taint["effect"]) for taint in node["spec"].get("taints") or ()}
         evicting = [taint for taint in map(parse_taint, host.target.taints) if taint["effect"] == "NoExecute"]
         return [taint for taint in evicting if (taint["key"], taint.get("value", ""), taint["effect"]) not in present]
+
+    def _changed_labels(self, host: Host) -> dict[str, str | None]:
+        """Only a node that runs has anything to hand over."""
+        node = self._nodes.get(host.name)
+        if node is None or not is_ready(node) or self._is_restore:
+            return {}
+        patch = label_patch(self._inventory.get(host.name), host.target)
+        return {key: value for key, value in patch.items() if labels_of(node).get(key) != value}
 
     def _is_settled(self, host: Host) -> bool:
         has_entry = self._inventory.get(host.name) == entry_of(host.target)
@@ -161,6 +175,9 @@ class NodeInstaller:
         else:
             token = await join_tokens.create(self._client, TOKEN_SECONDS, host.name)
             credentials = f"export {TOKEN_VARIABLE}={shlex.quote('.'.join(token))}"
+            if await has_other_authority(host, self._client.credentials.ca.read()):
+                say(f"  {host.name} has the credentials of another CA, and joins again")
+                credentials = f"{FORGET_SCRIPT}{credentials}"
         flags = self._flags(host)
         command = shlex.join([moorings, "install", "agent", "--wait", f"{self._seconds:g}", "--reset-flags", *flags])
         script = f"{START_CONTAINERD}{scripts.note_begun('agent')}{credentials}\n{command}\n{scripts.note_finished('agent', flags)}"
@@ -184,9 +201,14 @@ class NodeInstaller:
             ) from None
 
 
+def label_patch(previous: Entry | None, target: Target) -> dict[str, str | None]:
+    """Return the file's labels of a node, and None for those that it has dropped. Pure."""
+    return {**dict.fromkeys(previous.labels if previous else ()), **target.labels}
+
+
 def node_patch(node: Object, previous: Entry | None, target: Target) -> Object:
     """Return the merge patch that gives a Node the file's labels and taints, and keeps those that others have set. Pure."""
-    labels = {**dict.fromkeys(previous.labels if previous else ()), **target.labels}
+    labels = label_patch(previous, target)
     ours = {(taint["key"], taint["effect"]) for taint in map(parse_taint, (*target.taints, *(previous.taints if previous else ())))}
     others = [taint for taint in node["spec"].get("taints") or () if (taint["key"], taint["effect"]) not in ours]
     metadata = {"resourceVersion": resource_version_of(node), "labels": labels}

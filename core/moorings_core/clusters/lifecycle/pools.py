@@ -41,13 +41,15 @@ class PoolPlan:
 
 @dataclass(frozen=True, slots=True)
 class Unwanted:
-    """The names of machines that go before others."""
+    """The names of machines that go before others, and of zones that can't be used."""
 
     replaced: Collection[str] = ()
     """They go in any case, and get successors"""
     idle: Collection[str] = ()
     """Servers that do not hold the store"""
     deviating: Collection[str] = ()
+    zones: Collection[str] = ()
+    """The cloud can't list them, so they may have further machines"""
 
 
 NO_PREFERENCE = Unwanted()
@@ -61,7 +63,7 @@ def plan_pools(
     placement: Placement | None = None,
     unwanted: Unwanted = NO_PREFERENCE,
 ) -> PoolPlan:
-    """Raises Refused if the roles of a pool have changed."""
+    """Raises Refused if the roles of a pool have changed, or if a machine that it lacks may be in a zone that can't be listed."""
     alive = sorted((machine for machine in machines if machine.state != MachineState.DELETING), key=_age)
     plan = PoolPlan(dying=[machine for machine in machines if machine.state == MachineState.DELETING])
     plan.surplus += [machine for machine in alive if machine.pool not in {pool.name for pool in pools}]
@@ -78,7 +80,10 @@ def plan_pools(
             members.remove(plan.surplus[-1])
         plan.running += [machine for machine in members if machine.state == MachineState.RUNNING]
         plan.launches += [Launch(member.name, pool, (member.zone,), member) for member in members if member.state != MachineState.RUNNING]
-        plan.launches += _additions(cluster, pool, members, zones, replaced)
+        if len(members) < pool.count and (hidden := [zone for zone in zones if zone in unwanted.zones]):
+            advice = "Wait, or give up its machines there by listing only other `zones` in the pool"
+            raise Refused(f"the cloud can't list {', '.join(hidden)}, where the pool {pool.name} may have machines. {advice}")
+        plan.launches += _additions(cluster, pool, members, zones, replaced, is_outage=bool(unwanted.zones))
     return plan
 
 
@@ -117,15 +122,16 @@ def _first_to_go(
 
 
 def _additions(
-    cluster: str, pool: PoolConfig, members: Sequence[Machine], zones: Sequence[str], replaced: Sequence[Machine]
+    cluster: str, pool: PoolConfig, members: Sequence[Machine], zones: Sequence[str], replaced: Sequence[Machine], *, is_outage: bool
 ) -> Iterator[Launch]:
     """Each takes the lowest free number, and the emptiest zone.
 
     A successor stays in the zone of its predecessor's disks. It takes a higher number, since lost volumes may still name a lower one.
+    During an outage, numbers begin above the size of any pool, since a machine that can't be seen may have a lower one.
     """
     sizes = Counter(machine.zone for machine in members)
     taken = {machine.name for machine in (*members, *replaced)}
-    names = [f"{cluster}-{pool.name}-{number}" for number in range(1, 2 * MOST_MACHINES)]
+    names = [f"{cluster}-{pool.name}-{number}" for number in range(MOST_MACHINES + 1 if is_outage else 1, 2 * MOST_MACHINES)]
     start = max((index for index, name in enumerate(names) if name in taken), default=0) if replaced else 0
     free = (name for name in (*names[start:], *names[:start]) if name not in taken)
     inherited = [machine.zone for machine in replaced if machine.zone in zones]

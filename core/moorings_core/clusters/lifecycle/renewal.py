@@ -20,7 +20,8 @@ from moorings_core.ports.losses import Loss, LossKind, ObjectName, Waiver
 from moorings_core.ports.machines import NODE, SERVER
 
 from . import server_health
-from .cloud_machines import CloudMachines
+from .account_review import renewal_steps
+from .cloud_machines import CloudMachines, NotResized
 from .errors import StepFailed
 from .growth import Growth
 from .hosts import by_name
@@ -54,7 +55,9 @@ class Renewal:
             if NODE in launch.pool.roles:
                 placement.expect(launch.name, labels_of_pool(launch.pool), list(map(parse_taint, launch.pool.taints)), launch.zones[0])
         steps |= {name: self._replacement_step(name, placement, [*growth.leaving, *replaced]) for name in replaced}
-        return [replace(steps[name], change=f"{steps[name].change}: it has {', '.join(deviations[name])}") for name in self.names]
+        renewals = [replace(steps[name], change=f"{steps[name].change}: it has {', '.join(deviations[name])}") for name in self.names]
+        resized = [cloud.machines[name] for name in self.names if name in self._resized]
+        return [*renewals, *await in_thread(partial(renewal_steps, cloud, resized, [cloud.machines[name] for name in replaced]))]
 
     async def run(self) -> None:
         """Stop at the first machine that fails. Raises MooringsError."""
@@ -74,12 +77,13 @@ class Renewal:
 
     def _resize_step(self, name: str, placement: Placement, leaving: Sequence[str] = ()) -> PlanStep:
         """Pods that have no other place wait for the machine, which keeps its disks."""
-        losses = placement.losses([name], leaving)
+        losses = placement.losses([name], leaving, for_good=False)
         notes = placement.budget_notes([name])
         method = Method.DRAIN
-        if any(loss.waiver for loss in losses) or name not in placement.nodes:
+        of_jobs = placement.job_losses(placement.pods_on([name]))  # a restart ends their pods, as an eviction does
+        if any(loss.waiver and loss not in of_jobs for loss in losses) or name not in placement.nodes:
             method = Method.RESTART
-            losses = [loss for loss in losses if loss.waiver is Waiver.ALLOW_UNOWNED_PODS]
+            losses = [loss for loss in losses if loss.waiver is Waiver.ALLOW_UNOWNED_PODS or loss in of_jobs]
             if pods := [ObjectName.of("Pod", pod) for pod in placement.pods_on([name]) if is_expected_to_run(pod)]:
                 losses.append(Loss(LossKind.POD, "while it restarts, the pods", pods, waiver=Waiver.IGNORE_BUDGETS if notes else None))
             notes = []
@@ -102,13 +106,32 @@ class Renewal:
             say(f"draining {name}")
             await server_health.cordon(client, name)
             try:
-                await drain.drain(client, name, options.timeout, running=True, force=False, report=say, waivers=options.waivers)
+                await drain.drain(
+                    client, name, options.timeout, running=True, force=False, report=say, waivers=options.waivers, for_good=False
+                )
             except drain.DrainRefused:
                 await server_health.uncordon(client)
                 raise
         await by_name(growth.hosts)[name].connection.change("sync\n")  # a cloud cuts the power of a guest that is slow to shut down
+        try:
+            await self._restart_resized(name)
+        except NotResized as error:
+            say(f"warning: {error}")
+            await self._resume(growth)
+            raise
+        await self._resume(growth)
+
+    async def _restart_resized(self, name: str) -> None:
+        cloud = self._cloud
+        machine = cloud.machines[name]
         with step(f"stopping and resizing {name}"):
-            await self._cloud.resize(self._cloud.machines[name])
+            await cloud.resize(machine)
+        survey = await self._session.survey([cloud.target(cloud.machines[name])], is_patient=True)
+        for _, reason in survey.unreachable:
+            raise await cloud.undo_resize(machine, f"it does not boot: {reason}")
+
+    async def _resume(self, growth: Growth) -> None:
+        """Wait for the server, uncordon its node, and confirm the workloads' health."""
         await growth.inspect()
         await growth.run()
 

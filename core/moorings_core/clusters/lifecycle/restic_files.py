@@ -30,8 +30,9 @@ class Program:
 class ResticFiles:
     """The files of machines.restic. They are read at once, so that a wrong one is reported before any machine is created."""
 
-    def __init__(self, files: Sequence[Path], directory: Path) -> None:
-        """Raises Refused."""
+    def __init__(self, files: Sequence[Path], directory: Path, *, on_servers: bool = False) -> None:
+        """on_servers: servers need it even if they are no nodes. Raises Refused."""
+        self._on_servers = on_servers
         self._programs: dict[str, Program] = {}
         for file in files:
             content = _read(file)
@@ -46,7 +47,7 @@ class ResticFiles:
 
     def lacking(self, hosts: Sequence[Host]) -> list[Host]:
         """Return the nodes that don't have their file yet. Raises Refused if there is none for a node's architecture."""
-        nodes = [host for host in hosts if host.is_node and self._programs]
+        nodes = [host for host in hosts if (host.is_node or self._on_servers) and self._programs]
         for host in nodes:
             if host.facts.architecture not in self._programs:
                 raise Refused(f"machines.restic has no file for {host.facts.architecture}, which {host.name} needs: add {RELEASE}")

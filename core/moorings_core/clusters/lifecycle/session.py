@@ -130,11 +130,11 @@ class Session:
 
 
 @asynccontextmanager
-async def open_session(file: ClusterFile, options: Options, uid: str = "") -> AsyncIterator[Session]:
-    """uid: the one that the cluster must have, or gets if it is new. Raises MooringsError."""
+async def open_session(file: ClusterFile, options: Options, uid: str = "", *, is_exclusive: bool = True) -> AsyncIterator[Session]:
+    """uid: the one that the cluster must have, or gets if it is new. is_exclusive: the command changes machines. Raises MooringsError."""
     open_file_limit.raise_limit()
     async with AsyncExitStack() as stack:
-        directory = stack.enter_context(work_directory(file.config.name, is_exclusive=not options.dry_run))
+        directory = stack.enter_context(work_directory(file.config.name, is_exclusive=is_exclusive and not options.dry_run))
         cloud = await in_thread(partial(CloudMachines, file, uid, dry_run=options.dry_run)) if file.config.machines.pools else None
         session = Session(file, options, directory, stack, cloud)
         session.uid = session.uid or uid

@@ -18,6 +18,7 @@ from .errors import Refused
 from .growth import Growth
 from .hosts import Host, Target
 from .inventory import update_inventory
+from .liveness import is_alive
 from .parallel import for_all
 from .session import Session
 
@@ -38,11 +39,11 @@ class Shrinking:
         """Return a step for each pool and each host. Changes nothing. Raises Refused for a running node that can't be reached."""
         if not self.names:
             return []
-        placement = await self._growth.placement()
-        self._nodes = placement.nodes
         cloud = self._session.cloud
         if cloud is None:
             await self._reach([Target(self._growth.inventory[name].address, name) for name in self.names])
+        placement = await self._growth.placement()
+        self._nodes = placement.nodes
         machines = cloud.machines if cloud else {}
         sizes = Counter(machine.pool for machine in machines.values())
         by_pool = defaultdict(list)
@@ -90,7 +91,7 @@ class Shrinking:
             elif membership or host.facts.units:
                 reasons[host.name] = f"{host.target.address} is another host now"
         for name, reason in reasons.items():
-            if self._is_running(name):
+            if await is_alive(self._client, name, self._session.options.timeout):
                 raise Refused(f"{name} runs, but can't be uninstalled ({reason}): correct that, or switch it off. Nothing was changed")
             say(f"warning: {name} is removed from the cluster only ({reason}): if it comes back, run `moorings uninstall` on it")
 

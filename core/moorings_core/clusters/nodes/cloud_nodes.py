@@ -29,6 +29,7 @@ from moorings_core.ports.errors import MooringsError, NotFound
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Object, name_of, uid_of
 from moorings_core.ports.simulation import REAL_NODES
+from moorings_core.swaps.node_needs import placement_with_needs
 
 from . import node_removal
 from .node_names import check_node, next_name
@@ -104,7 +105,7 @@ async def remove(
             )
         if not machine:
             say(f"this cluster has no node or machine {name}")
-        placement = await drain.read_placement(cluster.client, [name]) if node else Placement((), (), ())
+        placement = await placement_with_needs(cluster.client, [name]) if node else Placement((), (), ())
         disk = f"{machine} and the disk that `node add` created" if machine else ""
         removal = node_removal.removal_step(name, placement, [name], waivers, disk)
         if not review.accepts(Plan(f"the cluster in {data}", [removal])):

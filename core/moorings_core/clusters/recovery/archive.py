@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 import uuid
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 
 import orjson
 
@@ -71,6 +71,14 @@ class Archive:
     def all(self, resource: Resource) -> list[Object]:
         """Return the objects of a resource."""
         return list(self.by_key(resource).values())
+
+    def everything(self) -> Iterator[tuple[Resource, Object]]:
+        """Yield all objects with their resources."""
+        for prefix, collection in self._collections.items():
+            plural = prefix.split("/")[1]
+            for key, obj in collection.items():
+                group, _, version = obj.get("apiVersion", "").rpartition("/")
+                yield Resource(group, version, plural, obj.get("kind", ""), bool(key.namespace)), obj
 
     def get(self, resource: Resource, name: str, namespace: str = "") -> Object | None:
         """Return an object if it exists."""

@@ -15,7 +15,7 @@ from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.losses import Loss, LossKind, ObjectName
 from moorings_core.ports.objects import Key, Object, annotations_of, name_of
 from moorings_core.swaps.storage.class_plan import OF_VOLUMES, ClassChange, differing_fields
-from moorings_core.swaps.storage.driver_set import running
+from moorings_core.volumes.planning.driver_set import running
 
 from .archive import Archive, remove_annotations
 

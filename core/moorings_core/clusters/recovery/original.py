@@ -1,29 +1,51 @@
-"""Keeps a restored copy from harming an original that still runs. Both have the same UID, so storage can't tell them apart."""
+"""Tells the restore of a lost cluster from that of a copy, which gets its own UID beside an original that still runs."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 
 import yaml
 
-from moorings_core.base.component_helpers.node_removal import pinned_values
-from moorings_core.base.terminal.plans import Method, PlanStep
-from moorings_core.client.resources import BACKUP_SCHEDULES, CONFIG_MAPS, PERSISTENT_VOLUMES
+from moorings_core.base.threads import in_thread
+from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.clusters.keys.certificates import ADMIN
 from moorings_core.clusters.lifecycle.api_access import ApiAccess
-from moorings_core.config.storage_choice import is_cloud_disks
-from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.ports.losses import enumeration
-from moorings_core.ports.objects import Key, name_of, uid_of
+from moorings_core.clusters.lifecycle.cloud_machines import CloudMachines
+from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
+from moorings_core.clusters.lifecycle.copy_identity import is_copy_of, new_copy_uid
+from moorings_core.clusters.lifecycle.errors import Refused
+from moorings_core.clusters.lifecycle.session import Options, open_session
+from moorings_core.ports.objects import Key, uid_of
 
 from .archive import Archive
-from .claims import driver_of
-from .classes import own_drivers
-from .nodes import Fates
 
 COPY_MARK = Key("kube-system", "moorings-copy")
+"""The ConfigMap of a copy that release 0.4 has restored, which has the UID of its original"""
+
+
+@dataclass(frozen=True, slots=True)
+class Identity:
+    """uid: that of the restored cluster. original_url: where the backup's cluster still answers, or ""."""
+
+    uid: str
+    is_copy: bool = False
+    original_url: str = ""
+
+
+async def identify(file: ClusterFile, archive: Archive, original_url: str, options: Options, *, wants_copy: bool) -> Identity:
+    """Return which cluster the file's machines are to run. Only reads. Raises MooringsError."""
+    if not (original_url or wants_copy):
+        return Identity(archive.uid)
+    present = await _present_uid(file, options)
+    if present == archive.uid and not wants_copy:
+        return Identity(archive.uid, original_url=original_url)
+    if present == archive.uid:
+        advice = "a copy needs other hosts, or in a cloud another metadata.name"
+        raise Refused(f"the machines of {file.path} are those of the original: {advice}")
+    uid = present if is_copy_of(present, archive.uid) else new_copy_uid(archive.uid)
+    return Identity(uid, is_copy=True, original_url=original_url)
 
 
 async def find_original(archive: Archive, url: str, directory: Path) -> str:
@@ -37,43 +59,16 @@ async def find_original(archive: Archive, url: str, directory: Path) -> str:
     return url if await access.answers() else ""
 
 
-def copy_step(archive: Archive, config: ClusterConfig, fates: Fates, url: str) -> PlanStep:
-    """Return the step that says what a copy shares with its original. The archive is not rewritten yet. Pure."""
-    shared = [f"the nodes {enumeration(sorted(fates.kept))}"] if fates.kept else []
-    if volumes := _shared_volumes(archive, config, fates):
-        shared.append(f"the volumes {enumeration(volumes)}")
-    before = archive.config
-    if config.server.backups.scheme and config.server.backups.to == before.server.backups.to:
-        shared.append("server.backups.to")
-    if config.cloud.backend != "none" and config.cloud == before.cloud:
-        shared.append("the addresses of load balancers")
-    refusals = [f"both clusters would use {item}: stop the original, or give the copy its own in the file" for item in shared]
-    notes = ["the restored cluster is a copy, whose BackupSchedules are suspended"]
-    return PlanStep("original cluster", f"still answers at {url}", Method.KEEP, refusals=refusals, notes=notes)
-
-
 def lineage_of(archive: Archive) -> str:
     """Return what tells a cluster's backups from those of others: its UID, or that of the mark of a copy."""
     mark = archive.get(CONFIG_MAPS, COPY_MARK.name, COPY_MARK.namespace)
     return uid_of(mark) if mark else archive.uid
 
 
-def mark_as_copy(archive: Archive) -> None:
-    """Keep a copy's backups from replacing those of the original, or passing for its newest."""
-    archive.add(CONFIG_MAPS, {"metadata": COPY_MARK._asdict()})
-    for schedule in archive.all(BACKUP_SCHEDULES):
-        schedule["spec"]["suspend"] = True
-
-
-def _shared_volumes(archive: Archive, config: ClusterConfig, fates: Fates) -> Sequence[str]:
-    """A cloud's disks are never shared: in the same account, the original's machines would have been found."""
-    before = archive.config
-    backends = {entry.backend for entry in config.storage if not is_cloud_disks(entry.backend)}
-    reachable = own_drivers(
-        replace(before, storage=tuple(entry for entry in before.storage if entry.backend in backends)), archive.cluster_file
-    )
-    separate = own_drivers(before, archive.cluster_file) - reachable
-    remote = [
-        volume for volume in archive.all(PERSISTENT_VOLUMES) if not pinned_values(volume) & fates.lost and "hostPath" not in volume["spec"]
-    ]
-    return [name_of(volume) for volume in remote if driver_of(volume) not in separate]
+async def _present_uid(file: ClusterFile, options: Options) -> str:
+    if file.config.machines.pools:
+        cloud = await in_thread(partial(CloudMachines, file, dry_run=True))
+        return cloud.uid if cloud.exists else ""
+    async with open_session(file, replace(options, dry_run=True)) as session:
+        await session.survey(session.listed_targets())
+        return session.uid

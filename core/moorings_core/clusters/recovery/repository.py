@@ -5,6 +5,7 @@ written last, so a backup that was interrupted is not listed. Source: restic's d
 """
 
 import json
+import time
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -19,12 +20,15 @@ from moorings_core.volumes.copier.backups import catalog
 from moorings_core.volumes.copier.backups.inventory import Inventory
 from moorings_core.volumes.copier.backups.job import JobFailed, Repository
 from moorings_core.volumes.copier.backups.restic import Call, Restic, Unconfined
-from moorings_core.volumes.copier.backups.session import NOT_FOUND, OPEN_OUTAGE_SECONDS, OPEN_SECONDS, OWN_NAMES
+from moorings_core.volumes.copier.backups.session import LOCKED, NOT_FOUND, OPEN_OUTAGE_SECONDS, OPEN_SECONDS, OWN_NAMES
 from moorings_core.volumes.volume_backups import OK, BackupEntry, is_directory
 
 FORMAT = "moorings-cluster"
 STORE_FILE = "store.backup"
-RETRY_LOCK = "--retry-lock=40m"
+LOCK_SECONDS = 2400.0
+"""Longer than the 30 minutes after which the lock of a dead machine is stale"""
+RETRY_SECONDS = 5.0
+GAP = "gap="
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +43,8 @@ class ClusterBackup:
     claims: int
     volumes: Sequence[BackupEntry]
     has_store: bool = True
+    gaps: Sequence[str] = ()
+    """The claims that could not be read, as NAMESPACE/NAME"""
 
     @property
     def is_whole(self) -> bool:
@@ -72,10 +78,15 @@ class ClusterRepository:
 
     def backups(self) -> list[ClusterBackup]:
         """Return the backups of all clusters, oldest first."""
+        return self.contents()[0]
+
+    def contents(self) -> tuple[list[ClusterBackup], list[BackupEntry]]:
+        """Return those, and all backups of volumes."""
         snapshots = self._snapshots()
         inventory = Inventory(snapshots)
         by_set: dict[str, list[BackupEntry]] = {}
-        for entry in inventory.entries():
+        entries = list(inventory.entries())
+        for entry in entries:
             by_set.setdefault(entry["set"], []).append(entry)
         backups = []
         for snapshot in sorted(snapshots, key=catalog.time_of):
@@ -92,19 +103,20 @@ class ClusterRepository:
                 claims=catalog.number(tags, "claims"),
                 volumes=[entry for member in sorted(catalog.members_of(snapshot)) for entry in by_set.get(member, ())],
                 has_store=snapshot["id"] not in inventory.damaged,
+                gaps=[gap.removeprefix(GAP) for gap in snapshot.get("tags") or () if gap.startswith(GAP)],
             )
             backups.append(backup)
-        return backups
+        return backups, entries
 
-    def write(self, store: bytes, cluster: str, uid: str, server: str, volumes: Sequence[BackupEntry]) -> str:
+    def write(self, store: bytes, cluster: str, uid: str, server: str, volumes: Sequence[BackupEntry], gaps: Sequence[str] = ()) -> str:
         """Store a backup, and return its ID."""
         values = {FORMAT: release.FORMATS["recovery"], "cluster": cluster, "uid": uid, "server": server, "claims": len(volumes)}
         tags = [f"--tag={name}={quote(str(value))}" for name, value in values.items()]
         tags += sorted({f"--tag={catalog.MEMBER}{entry['set']}" for entry in volumes})
-        self._restic.run(Call(["unlock"]))  # removes only the locks of processes that have died
+        tags += [f"--tag={GAP}{gap}" for gap in gaps]
         with anonymous_file(STORE_FILE, store) as path, Path(path).open("rb") as file:
-            call = Call(["backup", RETRY_LOCK, "--stdin", f"--stdin-filename={STORE_FILE}", *tags], stdin=file.fileno())
-            self._restic.run(call)
+            call = Call(["backup", "--stdin", f"--stdin-filename={STORE_FILE}", *tags], stdin=file.fileno())
+            self._run_locked(call, LOCK_SECONDS)
         return str(json.loads(call.last_line)["snapshot_id"])
 
     def read(self, backup_id: str) -> bytes:
@@ -113,18 +125,31 @@ class ClusterRepository:
         self._restic.run(Call(["dump", "--no-lock", backup_id, f"/{STORE_FILE}"], on_data=output.extend))
         return bytes(output)
 
-    def delete(self, backups: Collection[ClusterBackup]) -> None:
-        """Delete backups with their volumes. An interruption leaves them listed as damaged, so that the next call finds them."""
-        volumes = [entry["id"] for backup in backups for entry in backup.volumes]
+    def delete(self, backups: Collection[ClusterBackup], others: Collection[BackupEntry] = (), seconds: float = LOCK_SECONDS) -> None:
+        """Delete backups with their volumes, and other backups of volumes. After an interruption they are listed as damaged.
+
+        seconds: how long it waits to begin while others use the repository. Raises JobFailed with the reason RepositoryLocked then.
+        """
+        volumes = [entry["id"] for backup in backups for entry in backup.volumes] + [entry["id"] for entry in others]
         if volumes:
-            self._restic.run(Call(["forget", RETRY_LOCK, *volumes, *Inventory(self._snapshots()).leftovers(volumes, ())]))
+            self._run_locked(Call(["forget", *volumes, *Inventory(self._snapshots()).leftovers(volumes, ())]), seconds)
         stores = [backup.id for backup in backups]
-        self._restic.run(Call(["forget", RETRY_LOCK, *stores]))
+        if stores:
+            self._run_locked(Call(["forget", *stores]), LOCK_SECONDS if volumes else seconds)
         inventory = Inventory(self._snapshots())
         if refused := inventory.ids.intersection([*volumes, *stores]):  # restic 0.18 exits with 0 all the same
-            raise JobFailed("AccessDenied", f"the new backup is complete, but {self.url} has refused to delete {min(refused)[:8]}")
+            raise JobFailed("AccessDenied", f"{self.url} has refused to delete the earlier backup {min(refused)[:8]}")
         if not inventory.damaged:  # restic refuses to prune while any snapshot lacks data
-            self._restic.run(Call(["prune", RETRY_LOCK]))
+            self._run_locked(Call(["prune"]), seconds)
+
+    def _run_locked(self, call: Call, seconds: float) -> None:
+        """restic waits even for a stale lock, until `unlock` has removed it."""
+        deadline = time.monotonic() + seconds - RETRY_SECONDS
+        call.arguments = [f"--retry-lock={RETRY_SECONDS:g}s", *call.arguments]
+        while True:
+            self._restic.run(Call(["unlock"]))  # removes only the locks of processes that have died
+            if self._restic.run(call, [LOCKED] if time.monotonic() < deadline else []) != LOCKED:
+                return
 
     def _snapshots(self) -> list[Object]:
         call = Call(["snapshots", "--no-lock"], outage_seconds=OPEN_OUTAGE_SECONDS)

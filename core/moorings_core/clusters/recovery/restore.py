@@ -15,8 +15,10 @@ from moorings_core.base.terminal.progress import say, step
 from moorings_core.base.threads import in_thread
 from moorings_core.client.health import HealthCheck, Unhealthy
 from moorings_core.client.http import HttpClient
-from moorings_core.client.resources import CONFIG_MAPS
+from moorings_core.client.resources import CONFIG_MAPS, NODES
 from moorings_core.clusters.lifecycle import scripts
+from moorings_core.clusters.lifecycle.account_review import review_account
+from moorings_core.clusters.lifecycle.backup_repository import connect_schedule
 from moorings_core.clusters.lifecycle.backup_warnings import warn_if_unprotected
 from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
 from moorings_core.clusters.lifecycle.errors import Refused, StepFailed, listing
@@ -31,15 +33,17 @@ from moorings_core.clusters.lifecycle.verification import verify
 from moorings_core.kubernetes.controllers.timestamps import stamp
 from moorings_core.kubernetes.store.backup import BadBackup
 from moorings_core.ports.losses import Loss, LossKind, Waiver, enumeration
+from moorings_core.ports.objects import name_of
 from moorings_core.volumes.commands.repositories import Address
-from moorings_core.volumes.volume_backups import OK
 
 from . import journal, original
 from .archive import Archive
 from .claims import enlarge_claims
+from .history import History, later_records
 from .journal import Journal, WaitingClaim, read_journal
 from .nodes import Fates
-from .rewrite import disconnect_repository, rewrite
+from .original import Identity
+from .rewrite import Rewrite, disconnect_repository, rewrite
 from .sources import Source, read_source
 from .surviving import read_mounts
 from .volumes import VolumeRecovery
@@ -48,26 +52,35 @@ REPLACE_ADVICE = "--replace-store sets its store aside and restores the backup i
 
 
 async def restore(
-    file: ClusterFile, address: Address, prefix: str, options: Options, review: Review, *, replaces_store: bool
+    file: ClusterFile, address: Address, prefix: str, options: Options, review: Review, *, replaces_store: bool, copy_of: str = ""
 ) -> Path | None:
-    """Restore a cluster, or continue to. Return its kubeconfig; None in a dry run. Raises MooringsError."""
+    """Restore a cluster or a copy of one, or continue to. Return its kubeconfig; None in a dry run. Raises MooringsError."""
     with work_directory(f"{file.config.name}.source", is_exclusive=not options.dry_run) as directory:
-        source = await in_thread(partial(read_source, file, address, prefix, directory))
-        try:
-            archive = await Archive.open(source.store)
-        except BadBackup as error:
-            raise BadBackup(f"{source.title}: {error}. `moorings cluster backups` lists others") from None
-        if archive.config.name != file.config.name:
-            raise Refused(f"{source.title} is of the cluster {archive.config.name}: set metadata.name in {file.path} to that")
-        say(f"restoring from {source.title}, with the objects of {archive.time}")
-        async with open_session(file, options, uid=archive.uid) as session:
-            return await Restore(session, source, archive, replaces_store=replaces_store).run(review)
+        source, archive = await open_source(file, address, prefix, directory, copy_of or file.config.name)
+        url = await original.find_original(archive, source.backup.server if source.backup else "", directory)
+        identity = await original.identify(file, archive, url, options, wants_copy=bool(copy_of))
+        async with open_session(file, options, uid=identity.uid) as session:
+            return await Restore(session, source, archive, identity, replaces_store=replaces_store).run(review)
+
+
+async def open_source(file: ClusterFile, address: Address, prefix: str, directory: Path, cluster: str) -> tuple[Source, Archive]:
+    """Return a backup of the cluster with a name, and its objects. Raises MooringsError, OSError."""
+    source = await in_thread(partial(read_source, file, address, prefix, directory, cluster))
+    try:
+        archive = await Archive.open(source.store)
+    except BadBackup as error:
+        raise BadBackup(f"{source.title}: {error}. `moorings cluster backups` lists others") from None
+    if (name := archive.config.name) != cluster:
+        advice = f"set metadata.name in {file.path} to that, or restore a copy with --copy-of {name}"
+        raise Refused(f"{source.title} is of the cluster {name}: {advice}")
+    say(f"restoring from {source.title}, with the objects of {archive.time}")
+    return source, archive
 
 
 class Restore:
     """One run of the command. archive: the source's objects, which stay unedited."""
 
-    def __init__(self, session: Session, source: Source, archive: Archive, *, replaces_store: bool) -> None:
+    def __init__(self, session: Session, source: Source, archive: Archive, identity: Identity, *, replaces_store: bool) -> None:
         self._session = session
         self._source = source
         self._archive = archive
@@ -75,7 +88,7 @@ class Restore:
         self._growth = Growth(session, seed=self._seed)
         self._title = f"cluster {session.config.name}"
         self._is_continued = False
-        self._original = ""
+        self._identity = identity
 
     async def run(self, review: Review) -> Path | None:
         """Raises MooringsError."""
@@ -86,13 +99,17 @@ class Restore:
                 return None
             review = replace(review, output="text", write=review.report)  # JSON has room for one plan
             await growth.open_access()
-        if not review.accepts(Plan(self._title, await self._plan())):
+        is_accepted = review.accepts(Plan(self._title, await self._plan()))
+        if cloud := self._session.cloud:
+            await in_thread(partial(review_account, cloud, review, has_bucket=bool(growth.bucket.url)))
+        if not is_accepted:
             return None
         if not self._is_continued:
             await growth.set_servers_aside()
         _, client = await growth.run()
         await warn_if_unprotected(self._session, growth.bucket, growth.hosts)
         await self._finish(client)
+        await connect_schedule(self._session.file, client, growth.bucket.url)
         return self._session.files.kubeconfig
 
     async def _plan(self) -> list[PlanStep]:
@@ -102,13 +119,10 @@ class Restore:
             self._is_continued = True
             return [*await growth.plan(), continuation(await read_journal(growth.client), self._archive)]
         steps = self._former_stores()
-        fates = await self._fates()
-        if growth.client is None:
-            url = self._source.backup.server if self._source.backup else ""
-            self._original = await original.find_original(self._archive, url, session.directory)
-        if self._original:
-            steps.append(original.copy_step(self._archive, session.config, fates, self._original))
-        result = await rewrite(await Archive.open(self._source.store), session.file.text, fates, session.options.waivers)
+        if growth.client is None and self._identity.original_url and not self._identity.is_copy:
+            refusal = "the file has some of its machines: stop the original, or give a copy its own"
+            steps.append(PlanStep("original cluster", f"still answers at {self._identity.original_url}", Method.KEEP, refusals=[refusal]))
+        result = await self._rewrite(await Archive.open(self._source.store), session.file.text)
         return [*steps, *await growth.plan(), *result.steps, *claim_steps(result.waiting, self._source)]
 
     def _former_stores(self) -> list[PlanStep]:
@@ -125,6 +139,16 @@ class Restore:
         loss = Loss(LossKind.DATA, f"the changes to objects since {self._archive.time}")
         return [PlanStep(f"store on {enumeration(names)}", f"move to {ASIDE}", Method.RESTART, losses=[loss])]
 
+    async def _rewrite(self, archive: Archive, text: str) -> Rewrite:
+        growth = self._growth
+        later = await later_records(self._source)
+        waivers = self._session.options.waivers
+        if self._identity.is_copy:
+            fates = Fates(lost=frozenset(map(name_of, archive.all(NODES))))
+            return await rewrite(archive, text, fates, waivers, History(later), self._identity)
+        survivors = [host for host in (*growth.hosts, *growth.outsiders) if "agent" in host.facts.data]
+        return await rewrite(archive, text, await self._fates(), waivers, await History.read(archive, survivors, later))
+
     async def _fates(self) -> Fates:
         """Machines that are only stopped, and those that a smaller pool leaves over, still have their volumes."""
         growth = self._growth
@@ -140,12 +164,10 @@ class Restore:
             return
         with step("restoring objects and keys"):
             archive = await Archive.open(self._source.store)
-            result = await rewrite(archive, text, await self._fates(), self._session.options.waivers)
+            result = await self._rewrite(archive, text)
             Plan(self._title, result.steps).require_possible("no server was started")
-            if self._original:
-                original.mark_as_copy(archive)
             if self._source.address and self._source.backup:
-                enlarge_claims(archive, self._source.backup.volumes)
+                enlarge_claims(archive, self._source.entries)
                 disconnect_repository(archive, self._source.address.url)
             upload = self._session.directory / "store"
             upload.write_bytes(await archive.content())
@@ -159,7 +181,8 @@ class Restore:
             raise StepFailed(f"the server runs on another store than the restored one: {REPLACE_ADVICE}")
         running = f"the cluster runs (kubeconfig: {session.files.kubeconfig})"
         hosts = [*growth.hosts, *(host for host in growth.outsiders if "agent" in host.facts.active)]
-        if not record.finished and (problems := await VolumeRecovery(session, client, hosts, self._source).run()):
+        recovery = VolumeRecovery(session, client, hosts, self._source, is_copy=self._identity.is_copy)
+        if not record.finished and (problems := await recovery.run()):
             advice = (
                 f"See docs/guides/recovery.md, and repeat the command. {Waiver.ALLOW_DATA_LOSS.flag} goes on with the data that there is"
             )
@@ -213,9 +236,10 @@ def claim_steps(claims: Sequence[WaitingClaim], source: Source) -> list[PlanStep
         return []
     notes = ["this backup has no volumes: lost ones are restored from the cluster's BackupRepositories"]
     if source.backup:
-        sources = {f"{entry['namespace']}/{entry['claim']}": entry["source"] for entry in source.backup.volumes if entry["state"] == OK}
+        sources = {f"{entry['namespace']}/{entry['claim']}": entry["source"] for entry in source.entries}
         groups = {
             "without a usable backup": [name for name in names if name not in sources],
+            "from an earlier backup": [f"{entry['namespace']}/{entry['claim']} ({entry['time']})" for entry in source.substitutes],
             "backed up live, and perhaps inconsistent": [name for name in names if sources.get(name) == "live"],
         }
         notes = [f"{title}: {enumeration(group)}" for title, group in groups.items() if group]

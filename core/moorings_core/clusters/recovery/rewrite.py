@@ -1,5 +1,6 @@
 """Turns a backup's objects into those that the restored cluster starts with, and describes that as a plan."""
 
+import json
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
@@ -7,20 +8,28 @@ from moorings_core.base.component_helpers.workload_health import Baseline
 from moorings_core.base.terminal.plans import Method, PlanStep, counted
 from moorings_core.client import cloud_view, health, resources
 from moorings_core.client.resources import CONFIG_MAPS, SECRETS, SERVICES
+from moorings_core.clusters.access.revocations import REVOKED
 from moorings_core.clusters.keys import certificates
-from moorings_core.config import cluster_map
+from moorings_core.config import cluster_map, storage_choice
 from moorings_core.config.passwords import extract_passwords
 from moorings_core.config.storage_choice import KEPT
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.losses import Loss, LossKind, ObjectName, Waiver, enumeration
 from moorings_core.ports.objects import Key, annotations_of, finalizers_of, key_of
+from moorings_core.swaps.choice import config_of
+from moorings_core.volumes.volume_backups import RELAY_SECRET, is_relayed
 
 from . import journal
 from .archive import CLUSTER_FILE, Archive, remove_annotations
 from .claims import companions_of, hold_claims, stranded_claims
 from .classes import Drivers, fit_classes, own_drivers, remove_snapshots
+from .copies import make_copy
+from .file_changes import drivers_to_keep, file_steps
+from .history import History
 from .journal import Journal, WaitingClaim
 from .nodes import Fates, mark_off, remove_lost_nodes
+from .original import Identity
+from .returning_access import end_revoked_grants
 from .unfinished_work import remove_unfinished_work
 
 BALANCER_FINALIZER = "service.kubernetes.io/load-balancer-cleanup"
@@ -34,14 +43,26 @@ class Rewrite:
     waiting: Sequence[WaitingClaim]
 
 
-async def rewrite(archive: Archive, text: str, fates: Fates, waivers: Collection[Waiver] = ()) -> Rewrite:
-    """Edit a backup for the cluster file `text`. Raises MooringsError."""
+async def rewrite(
+    archive: Archive,
+    text: str,
+    fates: Fates,
+    waivers: Collection[Waiver] = (),
+    history: History | None = None,
+    copy: Identity | None = None,
+) -> Rewrite:
+    """Edit a backup for the cluster file `text`. copy: the identity of a copy, all of whose nodes are lost. Raises MooringsError."""
     before = archive.config
+    history = history or History()
+    wanted = config_of(extract_passwords(text)[0])
+    file_changes = file_steps(archive, wanted, fates, history, waivers)
+    kept = drivers_to_keep(archive, wanted, fates, history)
     remove_unfinished_work(archive)
     archive.add(CONFIG_MAPS, Journal(archive.checksum, archive.time, (await _baseline(archive)).to_text()).config_map())
     companions = companions_of(archive)
-    drivers = _replace_cluster_file(archive, text)
+    drivers = _replace_cluster_file(archive, text, kept)
     config = archive.config
+    _forget_relay(archive, config)
     remove_lost_nodes(archive, fates.lost)
     mark_off(archive, fates.off)
     class_steps = fit_classes(archive, config, drivers)
@@ -52,7 +73,9 @@ async def rewrite(archive: Archive, text: str, fates: Fates, waivers: Collection
         losses.append(Loss(LossKind.DATA, "the data of", stranded, advice, Waiver.ALLOW_DATA_LOSS))
     if not fates.kept:
         archive.remove(resources.LEASES)
-    if before.cloud.backend != config.cloud.backend or (not fates.kept and (before.cloud != config.cloud or config.machines.pools)):
+    if copy:
+        _forget_load_balancers(archive, keeps_cloud=False)
+    elif before.cloud.backend != config.cloud.backend or (not fates.kept and (before.cloud != config.cloud or config.machines.pools)):
         losses += _forget_load_balancers(archive, keeps_cloud=before.cloud.backend == config.cloud.backend)
     for name in (
         certificates.SERVING,
@@ -62,7 +85,17 @@ async def rewrite(archive: Archive, text: str, fates: Fates, waivers: Collection
         archive.keys.pop(name, None)
     refusals = _refusals(before, config, fates)
     store = PlanStep("objects and keys", f"as of {archive.time}", Method.CREATE, losses=losses, refusals=refusals, waivers=waivers)
-    return Rewrite([store, *_node_steps(fates), *class_steps], waiting)
+    access_steps = end_revoked_grants(archive, history)
+    own_steps = [make_copy(archive, before, copy)] if copy else _node_steps(fates)
+    return Rewrite([store, *file_changes, *own_steps, *access_steps, *class_steps], waiting)
+
+
+def _forget_relay(archive: Archive, config: ClusterConfig) -> None:
+    """The relay in the backup is that of a lost server, or of the original."""
+    schedule = config.server.cluster_backups
+    served = schedule.to.rstrip("/") if schedule.server_identity else ""
+    archive.by_key(SECRETS).pop(RELAY_SECRET, None)
+    archive.remove(resources.BACKUP_REPOSITORIES, lambda repository: is_relayed(repository) and repository["spec"]["url"] != served)
 
 
 def disconnect_repository(archive: Archive, url: str) -> None:
@@ -75,8 +108,8 @@ def disconnect_repository(archive: Archive, url: str) -> None:
                 archive.by_key(SECRETS).pop(Key(namespace, f"{name}-{suffix}"), None)
 
 
-async def _baseline(archive: Archive) -> Baseline:
-    """A backup that was taken during a restore shows less than should run."""
+async def health_of(archive: Archive) -> health.Survey:
+    """Return how healthy the cluster was when its backup was taken."""
     objects = health.ClusterObjects(
         nodes=archive.all(resources.NODES),
         pods=archive.all(resources.PODS),
@@ -85,15 +118,20 @@ async def _baseline(archive: Archive) -> Baseline:
         slices=archive.all(resources.ENDPOINT_SLICES),
         claims=archive.all(resources.PERSISTENT_VOLUME_CLAIMS),
     )
-    baseline = Baseline.of((await objects.survey()).readings)
+    return await objects.survey()
+
+
+async def _baseline(archive: Archive) -> Baseline:
+    """A backup that was taken during a restore shows less than should run."""
+    baseline = Baseline.of((await health_of(archive)).readings)
     stored = archive.get(CONFIG_MAPS, journal.NAME, journal.NAMESPACE)
     if stored and not (earlier := Journal.of(stored)).finished:
         return baseline.merged(Baseline.from_text(earlier.baseline))
     return baseline
 
 
-def _replace_cluster_file(archive: Archive, text: str) -> Drivers:
-    """The user's file is newer than the backup, and so closer to what surviving nodes run. The server stores its passwords."""
+def _replace_cluster_file(archive: Archive, text: str, further_drivers: storage_choice.Drivers) -> Drivers:
+    """The server stores the file's passwords."""
     before = archive.config
     config_map = archive.cluster_file
     former_drivers = own_drivers(before, config_map)
@@ -101,7 +139,10 @@ def _replace_cluster_file(archive: Archive, text: str) -> Drivers:
     archive.by_key(SECRETS).pop(CLUSTER_FILE, None)
     config = archive.config
     kept = {KEPT} if before.cloud.backend == config.cloud.backend else set()
-    remove_annotations(config_map, annotations_of(config_map).keys() - kept)
+    remove_annotations(config_map, annotations_of(config_map).keys() - kept - {REVOKED})
+    if further_drivers:
+        all_kept = json.dumps(storage_choice.kept_drivers(config_map) | further_drivers)
+        config_map["metadata"]["annotations"] = {**annotations_of(config_map), KEPT: all_kept}
     drivers = own_drivers(config, config_map)
     return Drivers(drivers, former_drivers - drivers)
 

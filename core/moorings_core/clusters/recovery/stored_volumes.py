@@ -9,7 +9,6 @@ from moorings_core.ports.objects import Key, key_of
 from moorings_core.volumes.commands import repositories
 from moorings_core.volumes.commands.backup_listing import list_entries
 from moorings_core.volumes.commands.repositories import BackupError
-from moorings_core.volumes.volume_backups import OK
 
 from .journal import NAMESPACE, WaitingClaim
 from .sources import Source
@@ -22,7 +21,7 @@ async def find_backups(client: Client, source: Source, lost: Sequence[WaitingCla
     if not (source.backup and source.address):
         return newest(lost, await _stored_in(client, namespaces | {NAMESPACE})) if lost else {}
     repository = await repositories.connect(client, NAMESPACE, source.address, may_create=False)
-    chosen = newest(lost, [StoredVolume(entry, repository) for entry in source.backup.volumes if entry["state"] == OK])
+    chosen = newest(lost, [StoredVolume(entry, repository) for entry in source.entries])
     try:
         others = newest(lost, await _stored_in(client, namespaces - {NAMESPACE}))
     except StepFailed as error:

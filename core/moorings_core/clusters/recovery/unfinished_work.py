@@ -3,6 +3,8 @@
 That work may have ended since. A move that went on from its recorded phase would copy the old volume over the one in use.
 """
 
+from dataclasses import replace
+
 from moorings_core.base.component_helpers import volume_marks
 from moorings_core.base.component_helpers.volume_marks import (
     AWAITS_DATA,
@@ -19,7 +21,8 @@ from moorings_core.client import resources
 from moorings_core.client.resources import CONFIG_MAPS, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, VOLUME_RESTORES
 from moorings_core.ports.objects import Key, Object, annotation_of, annotations_of, key_of, labels_of, name_of, uid_of
 from moorings_core.swaps.backend_swap import phase_of
-from moorings_core.volumes import volume_backups
+from moorings_core.volumes import cluster_backups, volume_backups
+from moorings_core.volumes.cluster_backups import BackupRecord
 from moorings_core.volumes.pod_pauses import PAUSE
 from moorings_core.volumes.volume_moves import KEEP_UNTIL, POLICY
 
@@ -41,6 +44,8 @@ def remove_unfinished_work(archive: Archive) -> None:
         remove_annotations(pod, [PAUSE])
     _release_claims(archive, restores)
     archive.remove(CONFIG_MAPS, lambda note: key_of(note).namespace == "kube-system" and name_of(note).startswith(NOTES))
+    if config_map := archive.get(CONFIG_MAPS, cluster_backups.NAME, cluster_backups.NAMESPACE):
+        config_map["data"] = replace(BackupRecord.of(config_map), runner="", problem="").data()
     archive.remove(resources.EVENTS)
     archive.remove(resources.LEASES, lambda lease: "apiserver.kubernetes.io/identity" in labels_of(lease))
     for resource in (resources.ENDPOINTS, resources.ENDPOINT_SLICES):

@@ -49,9 +49,16 @@ class Survivors:
     def __init__(self, volumes: Iterable[FoundVolume]) -> None:
         self.by_identity = {identity_of(volume.manifest): volume for volume in volumes}
         self.by_claim = defaultdict[Key, list[FoundVolume]](list)
+        self._former = defaultdict[Key, list[FoundVolume]](list)
         for volume in self.by_identity.values():
+            if volume.state == VolumeState.FORMER:
+                self._former[volume.claim].append(volume)
             if volume.state == VolumeState.CURRENT:
                 self.by_claim[volume.claim].append(volume)
+
+    def left_after(self, claim: Key, own: FoundVolume | None, time: str) -> list[FoundVolume]:
+        """Return the volumes that a claim has moved away from, and may have used after a time. own: the one that the backup knows."""
+        return [found for found in self._former.get(claim, ()) if found is own or found.created >= time]
 
     def successors(self, claim: Key, volume: Object | None, since: str) -> list[FoundVolume]:
         """Return the other volumes that a claim of this name got after a time. After a move, that includes an older one."""
@@ -97,6 +104,8 @@ def _choice(claim: WaitingClaim, survivors: Survivors, backup: StoredVolume | No
         namesake = f"its only backup, of {backup.entry['time']}, is of another claim of that name, as from before an earlier restore"
         return Choice(backup=backup, risk=risk or namesake)
     if backup:
+        if not risk and (former := survivors.left_after(claim.key, own, backup.entry["time"])):
+            risk = f"its volume is lost, but {described(former)} is left from before a move, and may hold newer data than its backup"
         return Choice(backup=backup, risk=risk)
     if own:
         return Choice(risk=risk or f"its volume is lost, and has no backup; only {described([own])} is left from before a move")

@@ -32,9 +32,10 @@ from .volume_choice import Choice, StoredVolume, Survivors, choose, described
 
 
 class VolumeRecovery:
-    """hosts: all that can be reached."""
+    """hosts: all that can be reached. is_copy: any volume that they reach is the original's, even if it does not say so."""
 
-    def __init__(self, session: Session, client: Client, hosts: Sequence[Host], source: Source) -> None:
+    def __init__(self, session: Session, client: Client, hosts: Sequence[Host], source: Source, *, is_copy: bool = False) -> None:
+        self._is_copy = is_copy
         self._session = session
         self._client = client
         self._hosts = hosts
@@ -52,8 +53,8 @@ class VolumeRecovery:
         self._claims = {key_of(claim): claim for claim in await all_of(client, PERSISTENT_VOLUME_CLAIMS)}
         self._volumes = {name_of(volume): volume for volume in await all_of(client, PERSISTENT_VOLUMES)}
         drivers = own_drivers(self._session.config, await client.get(CONFIG_MAPS, CLUSTER_FILE.name, CLUSTER_FILE.namespace))
-        has_nodes = any(host.is_node for host in self._hosts)
-        found = await scan(self._hosts, drivers, self._session.options.timeout) if has_nodes or records else []
+        may_have_survivors = not self._is_copy and (records or any(host.is_node for host in self._hosts))
+        found = await scan(self._hosts, drivers, self._session.options.timeout) if may_have_survivors else []
         survivors = Survivors(volume for volume in found if not self._is_restored(volume))
         without_backups = choose(records, survivors, {})
         lost = [record for record in records if not _is_own(record, without_backups[record.key].volume)]

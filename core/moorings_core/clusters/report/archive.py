@@ -38,8 +38,12 @@ class Report:
         return not self._files
 
     def add(self, name: str, content: object) -> None:
-        """Add a text, or data that is written as YAML."""
-        self._files[name] = redacted(content, self.scrubber)
+        """Add a text, or data of which the harmless values are written as YAML."""
+        self._files[name] = content if isinstance(content, str) else redacted(content, self.scrubber)
+
+    def add_own(self, name: str, content: object) -> None:
+        """Add data that moorings has composed. Like a text, it is only scrubbed."""
+        self._files[name] = content
 
     def add_cluster_file(self, name: str, text: str) -> None:
         """Add a cluster file without its comments. One that can't be parsed can't be redacted either, and is left out."""

@@ -108,5 +108,5 @@ def _finished(report: Report) -> Report:
         report.gaps.append("the Secrets could not be read, so their values are removed from logs only where they look like credentials")
     packages = sorted(f"{package.name} {package.version}" for package in metadata.distributions())
     versions = {"moorings": release.VERSION, "python": platform.python_version(), "system": platform.platform(), "packages": packages}
-    report.add("versions.yaml", versions)
+    report.add_own("versions.yaml", versions)
     return report

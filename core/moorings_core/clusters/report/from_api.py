@@ -36,13 +36,13 @@ RESOURCES = (
     resources.VOLUME_BACKUPS,
     resources.BACKEND_SWAPS,
 )
-"""Only kinds whose fields `redaction` knows. A ConfigMap or a custom resource may have a secret anywhere"""
+"""Only kinds whose fields `harmless` knows. A ConfigMap or a custom resource may have a secret under any name"""
 
 
 async def collect(report: Report, client: HttpClient) -> None:
     """Add the status, the stored cluster file and the objects. Raises ApiError or TimeoutError if the API does not answer at all."""
     async with asyncio.timeout(FIRST_ANSWER_SECONDS):
-        report.add("api/version.yaml", await client.document("/version", {}))
+        report.add_own("api/version.yaml", await client.document("/version", {}))
     await asyncio.gather(
         _attempt(report, "Secrets", _learn_secrets(report, client)),
         _attempt(report, "status", _add_status(report, client)),
@@ -65,7 +65,7 @@ async def _learn_secrets(report: Report, client: HttpClient) -> None:
 
 
 async def _add_status(report: Report, client: HttpClient) -> None:
-    report.add("status.yaml", LAYOUT.records(await cluster_status(client)))
+    report.add_own("status.yaml", LAYOUT.records(await cluster_status(client)))
 
 
 async def _add_readiness(report: Report, client: HttpClient) -> None:

@@ -22,7 +22,8 @@ PATTERNS = (
     re.compile(rf"(?:{CREDENTIAL}){ASSIGNMENT}{VALUE}", re.IGNORECASE),
     re.compile(rf"-(?:{CREDENTIAL}) {VALUE}"),  # a flag
     re.compile(r"(?:Bearer|Basic) (\S{8,})"),
-    re.compile(r"://([^\s/]{1,1024})@"),
+    re.compile(r"""://(\S{1,1024})@(?!sha256:)"""),  # a password may have slashes
+    re.compile(r"""Get \\?"https?://[^\s/"]+/([^\s"]+)"""),  # the path of a probe
     re.compile(r"""\?[-\w.]{1,64}=([^\s"']+)"""),  # the query of a URL
     re.compile(r"-----BEGIN [A-Z ]{0,20}PRIVATE KEY-----([\w\s+/=\\]+)"),
     re.compile(r"(?<![-\w])(eyJ[-\w]+\.[-\w]+\.[-\w]*)"),  # a JSON Web Token

@@ -2,7 +2,7 @@
 
 import asyncio
 from abc import ABC, abstractmethod
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from moorings_core.base import problems
@@ -58,6 +58,10 @@ class RestartFollower(ABC):
         """Return what is wrong with this process now, by name."""
         return problems.current()
 
+    async def evictions(self, config: ClusterConfig) -> Sequence[str]:
+        """Return the signals for which this process would begin to evict pods with other settings."""
+        return ()
+
     async def start_error(self) -> str:
         """Return why this process has not started as it was asked to, once that is known."""
         await asyncio.sleep(SETTLE_SECONDS)
@@ -90,7 +94,8 @@ class RestartFollower(ABC):
         request = restart_of(config_map)
         if check and check.id != self._report.checked:
             self._report = replace(self._report, checked=check.id, objection=await asyncio.to_thread(self._objection, check.settings))
-            self._report = replace(self._report, troubles=tuple(self.troubles()))
+            evictions = () if self._report.objection else await self.evictions(config_of(check.settings))
+            self._report = replace(self._report, troubles=tuple(self.troubles()), evictions=tuple(evictions))
         if self._compared != (stored, self._report.checked):  # the Secret is not watched: a check follows a change of passwords
             await self._compare(stored)
             self._compared = (stored, self._report.checked)

@@ -55,6 +55,8 @@ class Report:
     """At the restart, as `NAME: MESSAGE`"""
     troubles: Sequence[str] = ()
     """The names of the problems at the last check or restart"""
+    evictions: Sequence[str] = ()
+    """The signals whose thresholds in the checked settings would make its node evict pods at once"""
 
 
 def encode(message: Check | Restart | Report) -> str:
@@ -80,7 +82,7 @@ def report_of(value: str | None) -> Report:
     """Return a report, of which a node may have written anything."""
     tree = _decode(value)
     texts = {name: _text(tree, name) for name in ("checked", "objection", "restarted", "error", "problems")}
-    return Report(outdated=_texts(tree, "outdated"), troubles=_texts(tree, "troubles"), **texts)
+    return Report(outdated=_texts(tree, "outdated"), troubles=_texts(tree, "troubles"), evictions=_texts(tree, "evictions"), **texts)
 
 
 def _decode(value: str | None) -> Object:

@@ -15,6 +15,7 @@ OF_AGENTS = ("kubelet", "runtime.parameters", "addons")
 OF_SERVERS = (
     *(f"server.{name}" for name in ("audit", "backups", "oidc", "podSecurity", "encryption", "run", "scheduler", "featureGates")),
     "server.certificateNames",
+    "server.clusterBackups",
     "addons",
     "lab.simulated",
     "lab.simulation",

@@ -52,6 +52,8 @@ def delete_agent(installed: Installed, *, delete_data: bool) -> list[Removal]:
     if installed.has_agent:
         paths += [] if delete_data else filter(_is_unused_pool, volumes(installed))
         paths += [*_entries(installed.run, OF_RUN), *_entries(installed.root, (*OF_ROOT, AGENT_MARK))]
+    if delete_data or (installed.has_agent and all(map(_is_unused_pool, volumes(installed)))):
+        paths.append(installed.root / installation.LAST_KNOWN)  # a restore needs it for the volumes that stay
     return _deletions([*(volumes(installed) if delete_data else ()), *paths])
 
 

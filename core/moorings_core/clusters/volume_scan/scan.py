@@ -20,8 +20,8 @@ from moorings_core.ports.errors import Forbidden, MooringsError, reason_of
 from moorings_core.ports.objects import Object, uid_of
 from moorings_core.ports.storage import ControlledFromServer
 from moorings_core.swaps.storage.controller_service import short_name, with_controller
-from moorings_core.swaps.storage.driver_set import NodeDriver, running
 from moorings_core.swaps.storage.server import stored_config
+from moorings_core.volumes.planning.driver_set import NodeDriver, running
 
 from .adoption import FoundVolume
 
