@@ -14,6 +14,8 @@ from moorings_core.ports.needs import Need
 from moorings_core.ports.parameters import Capability, Check, Declaration, Parameter, always
 from moorings_core.ports.shapes import Either, Field, Flag, ListOf, Number, Record, Whole, Words
 
+from . import metal_annotations
+
 AWS_SDK = Need("aws", python_module="boto3", extra="aws", roles=("server",))
 GCE_SDK = Need("gce", python_module="google.cloud.compute_v1", extra="gce", roles=("server",))
 LIBVIRT_BINDING = Need(
@@ -143,7 +145,11 @@ METAL = Declaration(
     capabilities=_metal_capabilities,
     needs=[BIRD],
     address_pools="pools",
+    egress_ranges="egressAddresses",
     election_leases="metal-",
+    forecast="moorings_cloud.metal.forecast:forecast",
+    node_needs="moorings_cloud.metal.forecast:node_needs",
+    address_annotations=(*metal_annotations.ADDRESSES, *metal_annotations.POOL),
 )
 
 
@@ -157,6 +163,7 @@ def _list(value: Any) -> str:
     return "" if isinstance(value, list) else f"expected a list, got {value!r}"
 
 
+AWS_ANNOTATION = "service.beta.kubernetes.io/aws-load-balancer-"
 AWS = Declaration(
     (
         Parameter("region", "text", "the region, such as eu-west-1", "the region of the environment or the profile", parameter_types.text),
@@ -191,6 +198,8 @@ AWS = Declaration(
     capabilities=_vendor_capabilities,
     needs=[AWS_SDK],
     located_by=("region",),
+    leaves_routes=True,
+    address_annotations=[f"{AWS_ANNOTATION}{name}" for name in ("name", "scheme", "internal", "eip-allocations")],
     initializes_nodes=True,
 )
 
@@ -306,6 +315,14 @@ GCE = Declaration(
     capabilities=_vendor_capabilities,
     needs=[GCE_SDK],
     located_by=("project", "region"),
+    address_annotations=(
+        "networking.gke.io/load-balancer-type",
+        "cloud.google.com/load-balancer-type",
+        "networking.gke.io/load-balancer-subnet",
+        "networking.gke.io/internal-load-balancer-subnet",
+        "networking.gke.io/load-balancer-ip-addresses",
+        "cloud.google.com/network-tier",
+    ),
     initializes_nodes=True,
 )
 
@@ -393,6 +410,9 @@ LIBVIRT = Declaration(
     needs=[LIBVIRT_BINDING, BIRD],
     address_pools=METAL.address_pools,
     election_leases=METAL.election_leases,
+    forecast=METAL.forecast,
+    node_needs=METAL.node_needs,
+    address_annotations=METAL.address_annotations,
     initializes_nodes=True,
 )
 LIBVIRT_NETWORK_RANGE = "192.168.124.0/24"

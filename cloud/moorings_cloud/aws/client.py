@@ -132,8 +132,8 @@ def logged_call(client: Any, service: str, operation: str, parameters: Item) -> 
     return cast("Item", call_log.logged(f"{service}.{operation}", partial(getattr(client, operation), **parameters), _response))
 
 
-def make_client(service: str, region: str, endpoint: str) -> Any:
-    """Return boto3's client of a service. Raises InvalidConfiguration."""
+def make_client(service: str, region: str, endpoint: str, ca_file: str = "") -> Any:
+    """Return boto3's client of a service. ca_file: the authorities to trust, in place of the usual ones. Raises InvalidConfiguration."""
     spare_foreign_metadata_services()
     config = Config(
         connect_timeout=10,
@@ -146,7 +146,7 @@ def make_client(service: str, region: str, endpoint: str) -> Any:
         config = config.merge(Config(request_checksum_calculation="when_required", response_checksum_validation="when_required"))
     region = region or os.environ.get("AWS_REGION", "")  # as AWS' command line does; boto3 reads only AWS_DEFAULT_REGION
     try:
-        return _session().client(service, region_name=region or None, endpoint_url=endpoint or None, config=config)
+        return _session().client(service, region_name=region or None, endpoint_url=endpoint or None, verify=ca_file or None, config=config)
     except NoRegionError:
         raise InvalidConfiguration("no region: write cloud.parameters.region, or set AWS_REGION") from None
     except SESSION_ERRORS as error:

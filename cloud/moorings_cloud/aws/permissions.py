@@ -71,6 +71,7 @@ _READ_NETWORK = _ec2(
     "DescribeAvailabilityZones DescribeInstanceTypes DescribeInstances DescribeInternetGateways DescribeRouteTables"
     " DescribeSecurityGroups DescribeSnapshots DescribeSubnets DescribeVolumes"
 )
+_READ_BY_CREATOR = _ec2("DescribeAddresses DescribeImages DescribeInstanceTypeOfferings DescribeSpotInstanceRequests DescribeVpcs")
 _READ_BALANCERS = _elb(
     "DescribeListenerAttributes DescribeListenerCertificates DescribeListeners DescribeLoadBalancerAttributes DescribeLoadBalancers"
     " DescribeTags DescribeTargetGroupAttributes DescribeTargetGroups DescribeTargetHealth"
@@ -127,7 +128,7 @@ SERVER = (
     ),
 )
 CREATOR = (
-    _allow("Read", [*_READ_NETWORK, *_ec2("DescribeAddresses DescribeImages DescribeSpotInstanceRequests DescribeVpcs"), *_READ_BALANCERS]),
+    _allow("Read", [*_READ_NETWORK, *_READ_BY_CREATOR, *_READ_BALANCERS]),
     _allow("CreateWithTag", _ec2(_CREATOR_CREATES), condition=_has(f"aws:RequestTag/{INFRASTRUCTURE}")),
     _allow(
         "CreateFromExisting",
@@ -152,6 +153,7 @@ CREATOR = (
         _arns("instance/*"),
         _has(f"aws:ResourceTag/{INFRASTRUCTURE}"),
     ),
+    _allow("SaveHostKeys", _ec2("CreateTags"), _arns("instance/*"), _has(f"aws:ResourceTag/{INFRASTRUCTURE}")),
     _allow(
         "DeleteWhatTheClusterMade",
         [*_ec2("DeleteSecurityGroup DeleteSnapshot DeleteVolume"), *_elb("DeleteLoadBalancer DeleteTargetGroup")],
@@ -176,7 +178,10 @@ CREATOR = (
     _allow("FindBackupBucketAndItsUser", [*_s3("ListAllMyBuckets"), *_iam("GetInstanceProfile")]),
     _allow(
         "ManageBackupBucket",
-        _s3("CreateBucket DeleteBucket DeleteObject GetObject ListBucket PutBucketPolicy TagResource"),
+        _s3(
+            "CreateBucket DeleteBucket DeleteObject DeleteObjectVersion GetObject ListBucket ListBucketVersions PutBucketPolicy"
+            " PutObject TagResource"
+        ),
         [f"arn:*:s3:::{bucket_names.PREFIX}-*"],
     ),
     _allow("ReadQuotasAndPlan", ["freetier:GetAccountPlanState", "servicequotas:GetServiceQuota"]),

@@ -1,6 +1,6 @@
 """`moorings cloud`: what the cluster has in its cloud, and what the controllers would do there. Only click is imported until a verb runs.
 
-`session` connects to the cluster and its cloud, `survey` finds out what would be done, `verbs` does the rest, `output` prints.
+`session` connects to the cluster and its cloud, `verbs` does the work, `output` prints.
 `standalone` is `moorings cloud run`.
 """
 

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 
 import click
 
+from moorings_cloud.controller.survey import Survey
 from moorings_cloud.engine.model import Observed
 from moorings_cloud.engine.plan import Step
 from moorings_core.base.terminal.output import table
@@ -16,7 +17,6 @@ from moorings_core.base.terminal.plan_review import Preview
 from moorings_core.base.terminal.plans import Method, Plan, PlanStep
 from moorings_core.ports.losses import Loss, LossKind, ObjectName
 
-from .survey import Survey
 from .verbs import Leftovers, Report
 
 METHODS = {"create": Method.CREATE, "update": Method.LIVE, "delete": Method.DELETE}

@@ -12,6 +12,7 @@ from moorings_cloud.controller.node_plan import Machines, is_uninitialized
 from moorings_cloud.controller.route_controller import RouteController
 from moorings_cloud.controller.service_controller import ServiceController
 from moorings_cloud.controller.services import classes_of, ingress_of, stack_of, wants_load_balancer
+from moorings_cloud.controller.survey import Survey, survey
 from moorings_cloud.engine.intents import NoIntents
 from moorings_cloud.engine.model import Observed, ResourceKey
 from moorings_cloud.engine.provider import HasNoOwnerTag, Quota
@@ -25,7 +26,6 @@ from moorings_core.ports.objects import name_of
 from .leftover_disks import sweep_disks
 from .read_back import STILL_LISTED, still_listed
 from .session import controller_of, controller_without_cluster
-from .survey import Survey, survey
 
 NO_OWNER_TAG = "kept: it has no owner tag and its machine still exists; delete the machine first"
 

@@ -19,6 +19,7 @@ from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NAMESPACES, NODES, SERVICES
 from moorings_core.ports.client import Client, Patch
+from moorings_core.ports.cloud import Outlook
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
 from moorings_core.ports.objects import uid_of
 from moorings_core.ports.sites import MAIN_SITE_NODES
@@ -26,6 +27,7 @@ from moorings_core.ports.sites import MAIN_SITE_NODES
 from . import trouble
 from .context import Cloud, Timing
 from .node_controller import NodeController
+from .outlook import outlook
 from .route_controller import ROUTES, RouteController
 from .service_controller import ServiceController
 from .services import FINALIZER, classes_of, needs_cleanup, wants_load_balancer
@@ -71,6 +73,11 @@ class CloudController:
         """Read the cloud's facts once. Raises MooringsError."""
         async with self.opened() as cloud:
             await cloud.stacks.call(cloud.provider.read_facts)
+
+    async def outlook(self) -> Outlook:
+        """See `ports.cloud.PlansResources`."""
+        async with self.opened() as cloud:
+            return await outlook(cloud, routes=self.routes)
 
     async def remove_all(self) -> None:
         """Delete everything that the cluster has in the cloud, and return when nothing is left."""

@@ -2,6 +2,6 @@
 
 `provider` is what a cloud has to offer. `model` has typed resources with references between them, `plan` is pure, `executor` applies a plan
 and notes in `intents` what it is about to do, `inventory` remembers what exists, `stacks` brings all of this together for one Service,
-`infrastructure` for a cluster's network and machines. `permissions` names the roles that a cloud has policies for.
+`infrastructure` for a cluster's network and machines, and `teardown` deletes them. `permissions` names the roles that have policies.
 Data: resources that a provider builds from API objects in; calls of the provider's resource types out.
 """

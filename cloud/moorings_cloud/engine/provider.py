@@ -193,6 +193,14 @@ class ChecksPodNetwork(Protocol):
 
 
 @runtime_checkable
+class ChecksMachines(Protocol):
+    """A provider whose parameters say which machines its resources are for."""
+
+    def mismatched(self, nodes: Sequence[Object]) -> Mapping[str, str]:
+        """Return, by node name, why the resources would miss a node's machine. Raises CloudError."""
+
+
+@runtime_checkable
 class MembersByNode(Protocol):
     """A provider whose resources list nodes only by `Resource.members`. Without it whole lists are compared when a node changes."""
 

@@ -34,7 +34,7 @@ class AliasRanges:
         """Return the machines with ranges of this cluster."""
         if not self._range or not (subnetwork := self._subnetwork()):
             return []
-        machines = self._api.machines("name,zone,networkInterfaces/subnetwork,networkInterfaces/aliasIpRanges")
+        machines = self._api.machines("name,zone,networkInterfaces/subnetwork,networkInterfaces/aliasIpRanges").items
         inside = [machine for machine in machines if path_of(_first_interface(machine).get("subnetwork", "")) == subnetwork]
         return [observed for observed in map(self._observed, inside) if observed.spec["ranges"]]
 

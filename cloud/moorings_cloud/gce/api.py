@@ -12,7 +12,7 @@ import time
 import uuid
 import warnings
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any
 
@@ -23,7 +23,7 @@ from moorings_core.base import call_log
 
 from .api_errors import operation_error, translate
 from .logged_calls import operation_of, response_of
-from .partial_lists import COMPLETENESS_FIELDS, require_complete
+from .partial_lists import COMPLETENESS_FIELDS, Listing, require_complete, unreachable_zones
 from .paths import Json, last
 from .settings import Settings
 
@@ -98,20 +98,26 @@ class Api:
             found += more
         return found
 
-    def machines(self, fields: str, other_regions: Collection[str] = (), /, **query: str) -> list[Json]:
-        """Return the instances of the project with these fields alone, e.g. "name,tags/items": there may be thousands, of many fields.
+    def reachable(self, service: str, **fields: Any) -> Listing:
+        """Return an aggregated list from all pages, even if it lacks some zones."""
+        query = {"max_results": MOST_RESULTS} | fields
+        return self._gather(lambda token: self._call(service, "aggregated_list", query | ({"page_token": token} if token else {})))
 
-        Raises OutcomeUnknown if some may be missing in the cluster's region or in `other_regions`.
-        """
-        found: list[Json] = []
+    def machines(self, fields: str, /, **query: str) -> Listing:
+        """Return the instances of the project with these fields alone, e.g. "name,tags/items": there may be thousands, of many fields."""
+        path = f"projects/{self.project}/aggregated/instances"
         parameters = {"fields": f"nextPageToken,{COMPLETENESS_FIELDS},items/*/instances({fields})", "maxResults": "500", **query}
+        return self._gather(lambda token: self._http("GET", path, parameters | ({"pageToken": token} if token else {})))
+
+    def _gather(self, read_page: Callable[[str], Json]) -> Listing:
+        listing = Listing([], set())
+        token = ""
         while True:
-            page = self._http("GET", f"projects/{self.project}/aggregated/instances", parameters)
-            require_complete(page, [self._settings.region, *other_regions])
-            found += [each for scope in (page.get("items") or {}).values() for each in scope.get("instances") or ()]
-            if not page.get("nextPageToken"):
-                return found
-            parameters["pageToken"] = page["nextPageToken"]
+            page = read_page(token)
+            listing.unreachable.update(unreachable_zones(page, self._settings.region))
+            listing.items.extend(each for _, scope in sorted((page.get("items") or {}).items()) for each in _entries(scope))
+            if not (token := page.get("nextPageToken") or ""):
+                return listing
 
     def write(self, service: str, method: str, request: Request, **fields: Any) -> Json:
         """Change something and return its operation once that has ended. FIELD_resource: a body. Raises CloudError."""

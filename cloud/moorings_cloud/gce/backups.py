@@ -3,6 +3,8 @@
 from collections.abc import Mapping
 from typing import Any
 
+from moorings_cloud.engine.errors import AccessDenied, ResourceNotFound
+from moorings_core.ports.backup import byte_range
 from moorings_core.ports.cluster import BackupsConfig
 
 from . import require_client
@@ -11,7 +13,7 @@ from .storage_api import StorageApi, object_path, objects_path
 
 
 class GcsTarget:
-    """A `ports.backup.BackupTarget`."""
+    """A `ports.backup.ObjectStore`."""
 
     def __init__(self, url: str, settings: Settings) -> None:
         require_client()
@@ -24,6 +26,14 @@ class GcsTarget:
         items = self._api.items(objects_path(self._bucket), prefix=self._prefix, delimiter="/")
         return [item["name"].removeprefix(self._prefix) for item in items]
 
+    def sizes(self, prefix: str) -> dict[str, int]:
+        """Return the sizes of the objects whose names begin with a prefix."""
+        items = self._api.items(objects_path(self._bucket), prefix=self._prefix + prefix)
+        try:
+            return {item["name"].removeprefix(self._prefix): int(item["size"]) for item in items}
+        except AccessDenied as error:
+            raise PermissionError(str(error)) from None
+
     def put(self, name: str, content: bytes) -> None:
         """Store an object."""
         self._api.upload(self._bucket, self._prefix + name, content)
@@ -31,6 +41,15 @@ class GcsTarget:
     def get(self, name: str) -> bytes:
         """Read an object."""
         return self._api.download(self._bucket, self._prefix + name)
+
+    def read(self, name: str, first: int, last: int | None) -> bytes:
+        """Read a part of an object."""
+        try:
+            return self._api.download(self._bucket, self._prefix + name, byte_range(first, last))
+        except AccessDenied as error:
+            raise PermissionError(str(error)) from None
+        except ResourceNotFound as error:
+            raise FileNotFoundError(str(error)) from None
 
     def delete(self, name: str) -> None:
         """Delete an object."""

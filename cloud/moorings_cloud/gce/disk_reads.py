@@ -8,6 +8,7 @@ from moorings_core.ports.disks import Disk, DiskNotFound, DiskSnapshot
 
 from .api import Api
 from .disk_paths import GLOBAL, Path, Place, parse
+from .partial_lists import Listing
 from .paths import Json, created, last
 
 MOST_NAMES = 40
@@ -36,9 +37,9 @@ class Reads:
             raise DiskNotFound(f"there is no {path}")
         return found
 
-    def disks_named(self, name: str) -> Sequence[Json]:
+    def disks_named(self, name: str) -> Listing:
         """Return the disks of a name in all zones and regions, whoever made them."""
-        return self._named.get(name) or ()
+        return self._named.get_many([name])[name]
 
     def zones(self, region: str, *, include_down: bool = False) -> Sequence[str]:
         """Return the names of a region's zones."""
@@ -55,11 +56,9 @@ class Reads:
             for each in list_named(self._api, group.service, group.place, names, group.project)
         }
 
-    def _read_named(self, names: Sequence[str]) -> Mapping[str, Sequence[Json]]:
-        found: dict[str, list[Json]] = {}
-        for disk in self._api.list_all("disks", "aggregated_list", filter=named(names)):
-            found.setdefault(disk["name"], []).append(disk)
-        return found
+    def _read_named(self, names: Sequence[str]) -> Mapping[str, Listing]:
+        disks, unreachable = self._api.reachable("disks", filter=named(names))
+        return {name: Listing([disk for disk in disks if disk["name"] == name], unreachable) for name in names}
 
 
 def named(names: Sequence[str]) -> str:

@@ -26,14 +26,17 @@ class InstanceGroups:
 
     def __init__(self, api: Api, cluster: str, project: str, region: str) -> None:
         self._api, self._cluster, self._project, self._region = api, cluster, project, region
+        self._last_list: Sequence[Observed] = ()
 
     def list(self) -> Sequence[Observed]:
-        """Return the groups of this cluster; each costs a call for its instances."""
-        found = self._api.list_all(SERVICE, "aggregated_list", filter=OURS)
+        """Return the groups of this cluster; each costs a call for its instances. Those of an unreachable zone stay as they were."""
+        found, unreachable = self._api.reachable(SERVICE, filter=OURS)
+        hidden = [group for group in self._last_list if group.name.partition("/")[0] in unreachable]
         ours = [
             each for each in found if mark_of(each).cluster == self._cluster and last(each.get("zone", "")).startswith(f"{self._region}-")
         ]
-        return [group for group in map(self._observed, ours) if group is not None]
+        self._last_list = [*hidden, *(group for group in map(self._observed, ours) if group is not None)]
+        return self._last_list
 
     def find(self, name: str) -> Observed | None:
         """Return a group."""

@@ -13,7 +13,7 @@ Group = Mapping[str, str]
 """Verbs by resource: {"compute.disks": "get list"} stands for compute.disks.get and compute.disks.list"""
 
 IDENTITY = "the servers' service account; not needed with machines.parameters.serviceAccount"
-BUCKET = "the bucket for backups of the store; optional"
+BUCKET = "the bucket for backups; optional"
 
 _OPERATIONS: Group = {"compute.globalOperations": "get list", "compute.regionOperations": "get", "compute.zoneOperations": "get"}
 SERVER: Mapping[str, Group] = {
@@ -72,7 +72,7 @@ CREATOR: Mapping[str, Group] = {
     },
     BUCKET: {
         "storage.buckets": "create delete getIamPolicy list setIamPolicy",
-        "storage.objects": "delete get list",
+        "storage.objects": "create delete get list",
     },
     "deleting what the cluster has created": {
         "compute.disks": "delete list",

@@ -9,7 +9,7 @@ from ipaddress import ip_address, ip_network
 
 from .paths import Json
 
-FIELDS = "name,selfLink,canIpForward,tags/items,serviceAccounts/email,networkInterfaces/networkIP"
+FIELDS = "name,selfLink,canIpForward,tags/items,serviceAccounts/email,networkInterfaces(networkIP,network)"
 """What this module reads of instances"""
 CANNOT_FORWARD = (
     "instance {name} has canIpForward off, so Compute Engine drops the packets of its pods: create it with --can-ip-forward, "

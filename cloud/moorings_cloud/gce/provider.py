@@ -1,7 +1,7 @@
 """The cloud Compute Engine, as the engine and the controllers ask for it."""
 
 import uuid
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Collection, Hashable, Mapping, Sequence
 
 from moorings_cloud.engine.access import covers, source_ranges
 from moorings_cloud.engine.errors import AccessDenied, CloudError, InvalidConfiguration
@@ -20,7 +20,7 @@ from .instance_groups import NAMES_A_FILTER, InstanceGroups
 from .instances import FIELDS, filters_for, instance_of
 from .kinds import BACKEND_SERVICE, FIREWALL, HEALTH_CHECK, ROUTE
 from .load_balancer import build_load_balancer
-from .partial_lists import ALL_REGIONS
+from .machine_checks import mismatch
 from .paths import Json, last, machine_of, path_of
 from .pod_network import CANNOT_FORWARD, NODE_CLOSED, TUNNEL_CLOSED, admits_pods, admits_udp
 from .pod_network import FIELDS as POD_FIELDS
@@ -113,6 +113,10 @@ class GceProvider:
         machines = self._machines_by_node(nodes) if self._settings.makes_routes else {}
         return {name: CANNOT_FORWARD.format(name=machine["name"]) for name, machine in machines.items() if not machine.get("canIpForward")}
 
+    def mismatched(self, nodes: Sequence[Object]) -> Mapping[str, str]:
+        """Return the nodes whose machines are in another network, or lack the tags of the firewall rules."""
+        return {name: reason for name, machine in self._machines_by_node(nodes).items() if (reason := mismatch(self._settings, machine))}
+
     def network_warnings(self, nodes: Sequence[Object], peers: Sequence[Object]) -> Mapping[str, str]:
         """Return the nodes that the tunnel of a peer, or routed pods, can't reach; none if the firewall rules may not be read."""
         settings = self._settings
@@ -140,7 +144,7 @@ class GceProvider:
     def _machines_by_node(self, nodes: Sequence[Object]) -> Mapping[str, Json]:
         ids = {name_of(node): node["spec"].get("providerID") or "" for node in nodes}
         filters = [{"filter": text} for text in filters_for(list(ids.values()), ())] if len(ids) <= NAMES_A_FILTER else [{}]
-        listed = {path_of(machine["selfLink"]): machine for query in filters for machine in self._api.machines(POD_FIELDS, **query)}
+        listed = {path_of(machine["selfLink"]): machine for query in filters for machine in self._api.machines(POD_FIELDS, **query).items}
         paths = {name: machine.path for name, provider_id in ids.items() if (machine := machine_of(provider_id))}
         return {name: listed[path] for name, path in paths.items() if path in listed}
 
@@ -165,14 +169,20 @@ class GceProvider:
         return warnings_of(service)
 
     def instances(self) -> Sequence[Instance]:
-        """Return the machines of the project: a Node in another region would be deleted as one whose machine is gone."""
-        return [instance_of(each) for each in self._api.machines(FIELDS, [ALL_REGIONS])]
+        """Return the machines of the project: a Node may be in another region. Zones that can't be listed are left out."""
+        return [instance_of(each) for each in self._api.machines(FIELDS).items]
 
     def instances_of(self, provider_ids: Sequence[str], names: Sequence[str]) -> Sequence[Instance]:
         """Return some machines of the project, from instances.aggregatedList filtered by `name` or `hostname`."""
-        regions = {machine.zone.rpartition("-")[0] for machine in map(machine_of, provider_ids) if machine}
         filters = filters_for(provider_ids, names)
-        return [instance_of(each) for text in filters for each in self._api.machines(FIELDS, regions, filter=text)]
+        return [instance_of(each) for text in filters for each in self._api.machines(FIELDS, filter=text).items]
+
+    def existing(self, provider_ids: Sequence[str]) -> Collection[str]:
+        """Return those of these machines that exist, or may exist in a zone that can't be listed."""
+        listing = self._api.machines("selfLink")
+        paths = {path_of(instance["selfLink"]) for instance in listing.items}
+        machines = {provider_id: machine for provider_id in provider_ids if (machine := machine_of(provider_id))}
+        return [name for name, machine in machines.items() if machine.path in paths or machine.zone in listing.unreachable]
 
     def start_machine(self, provider_id: str) -> None:
         """Start a stopped machine; one that runs stays as it is. Raises CloudError."""
@@ -192,7 +202,7 @@ class GceProvider:
     def _running(self, project: str) -> Sequence[Json]:
         """The host project of a shared VPC that others manage may refuse this, and then has no operations of ours either."""
         try:
-            return self._api.list_all("global_operations", "aggregated_list", project=project, filter="status != DONE")
+            return self._api.reachable("global_operations", project=project, filter="status != DONE").items
         except AccessDenied:
             if project == self._settings.project or self._settings.firewalls:
                 raise

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
+from http import HTTPStatus
 from typing import Any
 from urllib.parse import quote
 
@@ -41,29 +42,33 @@ class StorageApi(Api):
 
     def upload(self, bucket: str, name: str, content: bytes) -> None:
         """Store an object, whole or not at all."""
-        self._transfer("POST", f"upload/storage/v1/{objects_path(bucket)}", content, uploadType="media", name=name)
+        headers = {"Content-Type": "application/octet-stream"}
+        self._transfer("POST", f"upload/storage/v1/{objects_path(bucket)}", content, headers, uploadType="media", name=name)
 
-    def download(self, bucket: str, name: str) -> bytes:
-        """Return an object's content."""
-        return self._transfer("GET", f"download/storage/v1/{object_path(bucket, name)}", None, alt="media")
+    def download(self, bucket: str, name: str, byte_range: str = "") -> bytes:
+        """Return an object's content, or what it has of a range."""
+        headers = {"Range": byte_range} if byte_range else {}
+        return self._transfer("GET", f"download/storage/v1/{object_path(bucket, name)}", None, headers, alt="media")
 
     def delete(self, path: str, **query: str) -> None:
         """Delete a bucket or an object, unless it is gone."""
         with suppress(ResourceNotFound):
-            self._transfer("DELETE", f"storage/v1/{path}", None, **query)
+            self._transfer("DELETE", f"storage/v1/{path}", None, {}, **query)
 
-    def _transfer(self, verb: str, path: str, content: bytes | None, /, **query: str) -> bytes:
-        headers = {} if content is None else {"Content-Type": "application/octet-stream"}
-
+    def _transfer(self, verb: str, path: str, content: bytes | None, headers: dict[str, str], /, **query: str) -> bytes:
         def send(session: Any) -> Json:
             response = session.request(verb, f"{self._root}/{path}", params=query, data=content, headers=headers, timeout=TIMEOUT)
+            if response.status_code == HTTPStatus.REQUESTED_RANGE_NOT_SATISFIABLE:
+                return {"content": b""}
             require_success(response)
             return {"content": response.content}
 
         return bytes(self._repeated(PLAIN_HTTP, operation_of(verb, f"/{path}"), send)["content"])
 
     def _load_credentials(self) -> Any:
-        return load_credentials(self._settings, [self._scope])
+        """A gcloud login names a project to bill, which may be an old one. A server names none, and lacks the permission to."""
+        credentials = load_credentials(self._settings, [self._scope])
+        return credentials.with_quota_project(self.project) if self.project and credentials.quota_project_id else credentials
 
 
 def objects_path(bucket: str) -> str:

@@ -8,7 +8,7 @@ for those that fall to it: `ownership` (pure) says which, by heartbeats between 
 and the responders have the frames. `handover` keeps connections when an address moves. `bgp` tells routers. The data path is the
 proxy's: it translates the address on whichever node the packets come to.
 `egress` has namespaces' egress addresses elected in the same way.
-`links` chooses the links for each address. `metallb` reads MetalLB's own kinds.
+`links` chooses the links for each address. `metallb` reads MetalLB's own kinds. `forecast` tells a plan what other parameters would lose.
 Data: Services, EndpointSlices, Nodes, IPAddressPools in; Service and pool statuses, Leases, frames and routes out.
 """
 

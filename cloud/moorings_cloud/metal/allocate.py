@@ -6,6 +6,8 @@ annotation, as a pool may change and the Service keeps what it has.
 
 from collections.abc import Iterable, Mapping
 
+from moorings_cloud.metal_annotations import ADDRESSES as ADDRESSES
+from moorings_cloud.metal_annotations import POOL as POOL
 from moorings_core.base.addresses import parse_address
 from moorings_core.ports.cloud import LoadBalancer, Operation
 from moorings_core.ports.objects import Object, key_of, status_of
@@ -14,9 +16,6 @@ from .pools import parsed
 from .shared_addresses import ports_of, sharing_of
 
 CLASS = "moorings.dev/metal"
-ADDRESSES = ("moorings.dev/load-balancer-ips", "metallb.io/loadBalancerIPs", "metallb.universe.tf/loadBalancerIPs")
-POOL = ("moorings.dev/address-pool", "metallb.io/address-pool", "metallb.universe.tf/address-pool")
-"""Annotations of the same meaning, ours first. Source: MetalLB's documentation, "Usage"; the last is the name before 0.13.10"""
 ORIGINS = "moorings.dev/allocated-from-pool"
 """Annotation that the controller writes: for each address of the status the pool that it came from, separated by commas"""
 

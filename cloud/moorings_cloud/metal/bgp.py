@@ -144,6 +144,8 @@ class BgpAnnouncer:
         self._announced: set[str] = set()
         self._neighbors: Mapping[str, Neighbor] = {}
         self._routes: dict[str, frozenset[Route]] = {}
+        self._exported = frozenset[str]()
+        """The addresses in bird's configuration"""
         self._woken = asyncio.Event()
         self.select_by({})
 
@@ -182,6 +184,18 @@ class BgpAnnouncer:
             self._announced.remove(address)
             self._woken.set()
 
+    @property
+    def routers(self) -> list[str]:
+        """The addresses of this node's routers."""
+        configs = [*([self._announcement.config] if self._announcement else []), *(each.config for each in self._neighbors.values())]
+        return [router.address for config in configs for router in config.routers]
+
+    async def learnt(self) -> Collection[str]:
+        """Return the addresses that bird exports, if it has a session with a router."""
+        routers = self.routers
+        has_session = await asyncio.to_thread(lambda: any(map(self._bird.is_established, routers)))
+        return self._exported if has_session else ()
+
     async def run(self) -> None:
         """Serve until cancelled; as long as there is something to announce bird stays, and the routes with it."""
         try:
@@ -197,7 +211,9 @@ class BgpAnnouncer:
             self._woken.clear()
             wait = CHECK if self._announcement or self._neighbors else None
             try:
+                addresses = frozenset((*(self._announced if self._announcement else ()), *self._routes))
                 await asyncio.to_thread(call_in, self._netns, self._apply)
+                self._exported = addresses
                 problems.clear("cloud", "bgp")
             except (NetworkError, OSError) as error:
                 log.error("announcing load balancer addresses by BGP failed, retrying", error=str(error), retry=RETRY)

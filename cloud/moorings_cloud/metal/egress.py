@@ -59,7 +59,7 @@ def parse_settings(parameters: Mapping[str, Any]) -> EgressSettings:
     return EgressSettings(ranges, parameters.get("egressNodeSelector") or {})
 
 
-def _fixed_addresses(node: Object | None) -> set[str]:
+def fixed_addresses(node: Object | None) -> set[str]:
     """Return the addresses on a node's interfaces. Its kernel answers for them, so they must not float."""
     held = ((node or {}).get("metadata", {}).get("annotations") or {}).get(EGRESS_HELD, "")
     return {*addresses_of(node or {}), *parse(held).addresses}
@@ -75,7 +75,7 @@ class EgressAddresses:
         self._links = links
         self._leases = leases
         self._nodes = nodes
-        nodes.add_index("address", _fixed_addresses)
+        nodes.add_index("address", fixed_addresses)
         leases.add_index("egress", lambda lease: filter(None, [leased_address(lease)]))
         self.namespaces = Informer(client, NAMESPACES, transform=trimmed)
         self.namespaces.add_index("address", self._floating)
@@ -104,7 +104,7 @@ class EgressAddresses:
         """A cordoned node goes on: moving an address would reset its connections, and the other candidates may lack its subnet."""
         was_candidate = self._is_candidate
         self._is_candidate = self._may_hold(self._node)
-        changed = _fixed_addresses(old) ^ _fixed_addresses(new)
+        changed = fixed_addresses(old) ^ fixed_addresses(new)
         for address in self._listed if was_candidate != self._is_candidate else self._listed & changed:
             self._decide(address)
 

@@ -15,6 +15,7 @@ from moorings_core.base.log import RepeatFilter, get_logger
 from moorings_core.base.supervise import in_own_task
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Link
+from moorings_core.ports.cloud import Reach
 
 from .layer2 import Layer2
 from .pools import parsed
@@ -59,6 +60,11 @@ def read_links(own: Sequence[str], netns: str | None) -> dict[str, HostLink]:
 def _any_carrier(names: Sequence[str], netns: str | None) -> bool:
     with rtnetlink.connect(netns) as connection:
         return any(link and link.carrier for link in map(connection.link, names))
+
+
+def is_on_link(address: str, links: Mapping[str, HostLink]) -> bool:
+    """Whether an address is in the subnet of a link. Pure."""
+    return bool(choose_links(address, (ONLY_BY_SUBNET,), links))
 
 
 def choose_links(address: str, interfaces: Collection[str], links: Mapping[str, HostLink]) -> set[str]:
@@ -126,6 +132,11 @@ class Links:
     def holds(self, address: str) -> bool:
         """Whether this node answers for an address on any link."""
         return any(address in layer.ownership.mine for layer in self._layers.values())
+
+    async def reach_of(self, addresses: Collection[str]) -> dict[str, Reach]:
+        """Return who would learn of addresses that this node answers for. Raises OSError."""
+        links = await asyncio.to_thread(read_links, self._own, self._netns)
+        return {address: Reach.LINK if is_on_link(address, links) else Reach.STATIC_ROUTE for address in addresses}
 
     def is_claimed(self, address: str) -> bool:
         """Whether another node's heartbeats claim an address on any link."""

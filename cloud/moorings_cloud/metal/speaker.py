@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from itertools import islice
 from typing import TYPE_CHECKING
 
+from moorings_core.base.addresses import parse_address
 from moorings_core.base.component_helpers.conditions import is_ready
 from moorings_core.base.log import get_logger
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, NODES, SERVICES
 from moorings_core.config import cluster_map
+from moorings_core.ports.cloud import Reach
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Key, Object, key_of, labels_of, name_of, uid_of
@@ -94,6 +96,18 @@ class Speaker:
             group.create_task(self._egress.run())
             if self._with_layer2:
                 await self._links.run(await self._key())
+
+    async def announced(self, addresses: Sequence[str]) -> Mapping[str, Reach]:
+        """See `ports.cloud.AnnouncingNode`."""
+        held = [address for address in addresses if self._with_layer2 and self._links.holds(address)]
+        return _widest(await self._links.reach_of(held), await self._bgp.learnt())
+
+    async def announceable(self, addresses: Sequence[str]) -> Mapping[str, Reach]:
+        """See `ports.cloud.AnnouncingNode`. MetalLB's objects may name routers, which only the verification tries."""
+        self._bgp.select_by(labels_of(await self._context.client.get(NODES, self._node)))
+        valid = [address for address in addresses if parse_address(address)]
+        on_links = await self._links.reach_of(valid if self._with_layer2 else ())
+        return _widest(on_links, valid if self._bgp.routers or self._metallb else ())
 
     async def _run_bgp(self) -> None:
         """After a slow restart the Node is not Ready until the agent has reported, although its traffic has flowed all the time."""
@@ -266,6 +280,10 @@ class Speaker:
         service = self._services.get(key.name, key.namespace)
         for address in _announced(service) if service is not None else ():
             self._layer2.stand_back(address, RENEWED_SECONDS)
+
+
+def _widest(on_links: Mapping[str, Reach], by_bgp: Iterable[str]) -> dict[str, Reach]:
+    return {**on_links, **{address: max(Reach.BGP, on_links.get(address, Reach.NONE)) for address in by_bgp}}
 
 
 def _announced(service: Object) -> tuple[str, ...]:

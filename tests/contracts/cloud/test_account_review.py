@@ -1,4 +1,4 @@
-"""`cluster create` asks the account before it spends, with the shipped examples and the documented rights."""
+"""`cluster create` and `restore` ask the account before they spend, with the shipped examples and the documented rights."""
 
 import asyncio
 import json
@@ -6,9 +6,12 @@ from pathlib import Path
 
 import pytest
 import yaml
+from click.testing import CliRunner
+from tests.e2e.access.server_process import Server
 
 from moorings_cloud.allow_from import REHEARSAL
 from moorings_cloud.aws.permissions import policy
+from moorings_core import cli
 from moorings_core.base.terminal.plan_review import Review
 from moorings_core.clusters.acceptance.trial_file import new_uid
 from moorings_core.clusters.lifecycle import creation
@@ -156,3 +159,20 @@ def test_only_a_trial_needs_the_right_to_delete_its_machines(gce):
     assert "permissions: warning" in create(gce)
     with pytest.raises(StepFailed, match=r"you lack compute\.instances\.delete"):
         create(gce, uid=new_uid())
+
+
+def test_a_restore_asks_before_it_changes_anything(gce, tmp_path):
+    tree = yaml.safe_load(by_name()["gce"].read_text())
+    tree["cloud"]["parameters"]["endpoint"] = gce.url
+    (tmp_path / "gce.yaml").write_text(yaml.safe_dump(tree))
+    server = Server(tmp_path, {"metadata": tree["metadata"]})
+    try:
+        server.start(run=["api", "controllers"])
+    finally:
+        server.stop()
+    saved = CliRunner().invoke(cli.group, f"backup {tmp_path}/store --data {server.data} --config {tmp_path}/cluster.yaml")
+    assert saved.exit_code == 0, saved.output
+    gce.limits["CPUS_ALL_REGIONS"] = 1
+    result = CliRunner().invoke(cli.group, f"cluster restore -f {tmp_path}/gce.yaml {tmp_path}/store")
+    assert "CPUS_ALL_REGIONS: 2 more needed" in str(result.exception)
+    assert gce.writes() == []

@@ -1,148 +1,22 @@
 """The bucket for the store's backups, and the deletion of kept data, on both doubles with the documented rights."""
 
-import asyncio
 import itertools
 import json
-from contextlib import contextmanager
-from pathlib import Path
 
 import pytest
-import yaml
-from botocore.config import Config
+from google.oauth2.credentials import Credentials
 
-from moorings_cloud.aws import backups as s3_backups
 from moorings_cloud.engine.rate_limit import RateLimiter
-from moorings_core.base.terminal.plan_review import Review
-from moorings_core.clusters.lifecycle import deletion
-from moorings_core.clusters.lifecycle.backup_bucket import BackupBucket
-from moorings_core.clusters.lifecycle.cloud_machines import CloudMachines
-from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
+from moorings_cloud.gce import storage_api
 from moorings_core.clusters.lifecycle.errors import Refused, StepFailed
-from moorings_core.clusters.recovery.sources import read_source
-from moorings_core.clusters.store_backups.scheduled_backup import target_of
 from moorings_core.ports.buckets import BucketUnavailable
-from moorings_core.ports.cluster import BackupsConfig
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.losses import Waiver
-from moorings_core.volumes.commands.repositories import Address
-from moorings_labs.clouds.aws import CREATOR_KEY, SERVER_KEY, AwsDouble
-from moorings_labs.clouds.gce import CREATOR, SERVER, Caller, GceDouble
+from moorings_labs.clouds.gce import EDITOR, OWNER
 
-from . import aws_creator
-from .gce import creator as gce_creator
+from .platforms import aws, gce, platform, workstation  # noqa: F401
 
+# ruff: noqa: F811
 pytestmark = pytest.mark.slow
-
-
-class Platform:
-    def file(self, name="shop"):
-        machines = {"pools": [{"name": "main", "roles": ["server", "node"], "zones": [self.zone]}], "allowFrom": ["203.0.113.0/24"]}
-        return ClusterFile.load(Path("cloud.yaml"), yaml.safe_dump({"metadata": {"name": name}, "cloud": self.cloud, "machines": machines}))
-
-    def create(self, name="shop"):
-        async def run():
-            await bucket.inspect(None, is_new=True)
-            await cloud.ensure_infrastructure()
-            await bucket.ensure()
-            await cloud.launch(cloud.plan())
-
-        cloud = CloudMachines(self.file(name))
-        bucket = BackupBucket(self.file(name).config, cloud.buckets)
-        asyncio.run(run())
-        return cloud, bucket
-
-    def target(self, url):
-        return target_of(BackupsConfig(url), self.file().config)
-
-    def back_up(self, cloud, content):
-        with self.acting_as(cloud):
-            self.target(cloud.buckets.url).put(f"shop-20250101T000000Z-{cloud.uid[:8]}.backup", content)
-
-    def newest(self, location=""):
-        return read_source(self.file(), Address(location), "", Path()).store
-
-    def delete(self, name="shop", *, data=False):
-        lines = []
-        review = Review(write=lines.append)
-        asyncio.run(deletion.delete(self.file(name), review, lambda: None, delete_data=data, waivers=[Waiver.ALLOW_DATA_LOSS]))
-        return "\n".join(lines)
-
-
-class Gce(Platform):
-    zone = gce_creator.ZONE
-
-    def __init__(self, double):
-        self.double = double
-        parameters = {"project": double.project, "region": gce_creator.REGION, "endpoint": double.url, "callsPerSecond": 10_000}
-        self.cloud = {"backend": "gce", "parameters": parameters}
-
-    @contextmanager
-    def acting_as(self, cloud):
-        """As a cluster's server; with None as that of another cluster."""
-        self.double.caller = SERVER
-        if cloud:
-            (account,) = gce_creator.instance(self.double, *cloud.machines)["serviceAccounts"]
-            self.double.caller = Caller(f"serviceAccount:{account['email']}", tuple(account["scopes"]))
-        yield
-        self.double.caller = CREATOR
-
-    def add_disk(self, uid):
-        self.double.add_disk(f"pvc-{uid}", labels={"moorings_cluster": uid})
-
-    def deny_buckets(self):
-        self.double.faults.denied.add("storage.*")
-
-
-class Aws(Platform):
-    zone = aws_creator.ZONE
-
-    def __init__(self, double, monkeypatch):
-        self.double = double
-        self.cloud = {"backend": "aws", "parameters": {"region": aws_creator.REGION}}
-        self.key = CREATOR_KEY
-        aws_creator.use_clients(monkeypatch, aws_creator.clients_of(double, CREATOR_KEY) | {"s3": self.s3()})
-        monkeypatch.setattr(s3_backups, "make_client", self.s3)
-
-    def s3(self, *_):
-        return self.double.client("s3", key=self.key, config=Config(retries={"total_max_attempts": 1}))
-
-    @contextmanager
-    def acting_as(self, cloud):
-        self.key = SERVER_KEY
-        if cloud:
-            (machine,) = cloud.machines.values()
-            self.key = self.double.session_of(self.double.role_of(machine.provider_id.rpartition("/")[2]))
-        yield
-        self.key = CREATOR_KEY
-
-    def add_disk(self, uid):
-        tags = [{"ResourceType": "volume", "Tags": [{"Key": "moorings.dev/cluster", "Value": uid}]}]
-        self.double.client("ec2").create_volume(AvailabilityZone=self.zone, Size=1, TagSpecifications=tags)
-
-    def deny_buckets(self):
-        self.double.denied = {"s3:*"}
-
-
-@pytest.fixture(autouse=True)
-def workstation(monkeypatch, tmp_path):
-    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
-
-
-@pytest.fixture
-def gce():
-    with GceDouble(caller=CREATOR) as double:
-        yield Gce(double)
-
-
-@pytest.fixture
-def aws(monkeypatch):
-    with AwsDouble() as double:
-        yield Aws(double, monkeypatch)
-
-
-@pytest.fixture(params=["gce", "aws"])
-def platform(request):
-    return request.getfixturevalue(request.param)
 
 
 def test_backups_and_disks_outlive_the_cluster_until_its_data_is_deleted(platform):
@@ -258,3 +132,46 @@ def test_disks_of_an_unknown_cluster_are_left_with_the_command_that_deletes_them
     with pytest.raises(StepFailed, match=r"run:\n  moorings cloud sweep --config cloud.yaml --cluster earlier --delete --delete-disks$"):
         gce.delete(data=True)
     assert gce.double.state() == before
+
+
+def test_an_editor_who_creates_the_bucket_can_use_it_even_after_an_owner_has_applied(gce, capsys):
+    email = f"servers@{gce.double.project}.iam.gserviceaccount.com"
+    gce.double.cloud.iam.accounts[email] = {"email": email}
+    gce.parameters = {"serviceAccount": email}
+    gce.double.caller = EDITOR
+    cloud, _ = gce.create()
+    assert "editors can read" in capsys.readouterr().err
+    gce.back_up(cloud, b"keys")
+    gce.double.caller = OWNER
+    cloud.buckets.ensure()
+    gce.double.caller = EDITOR
+    assert gce.newest() == b"keys"
+    assert gce.delete(data=True).endswith("nothing of the cluster is left in the cloud")
+
+
+def test_an_owners_bucket_is_closed_to_editors(gce):
+    gce.double.caller = OWNER
+    _, bucket = gce.create()
+    assert gce.target(bucket.url).names() == []
+    gce.double.caller = EDITOR
+    with pytest.raises(MooringsError, match=r"storage\.objects\.list"):
+        gce.target(bucket.url).names()
+
+
+def test_a_login_with_an_old_project_bills_the_clusters_project_and_a_server_names_none(gce, monkeypatch):
+    monkeypatch.setattr(storage_api, "load_credentials", lambda *_: Credentials("token", quota_project_id="closed-project"))
+    cloud, bucket = gce.create()
+    assert gce.target(bucket.url).names() == []
+    monkeypatch.setattr(storage_api, "load_credentials", lambda *_: Credentials("token"))
+    gce.back_up(cloud, b"keys")
+
+
+def test_versions_and_delete_markers_go_with_the_bucket(aws):
+    cloud, bucket = aws.create()
+    s3 = aws.double.client("s3")
+    name = bucket.url.removeprefix("s3://")
+    s3.put_bucket_versioning(Bucket=name, VersioningConfiguration={"Status": "Enabled"})
+    for content in (b"first", b"second"):
+        aws.back_up(cloud, content)
+    assert aws.delete(data=True).endswith("nothing of the cluster is left in the cloud")
+    assert s3.list_buckets()["Buckets"] == []

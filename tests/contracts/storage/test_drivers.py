@@ -22,7 +22,6 @@ class SameForApplications(StorageContract):
     """What applications see in a volume of any backend. The attributes are the differences that docs/reference/storage.md states."""
 
     root_mode = 0o755
-    entries = ("lost+found",)
     full_error = errno.ENOSPC
 
     @pytest.fixture
@@ -36,7 +35,7 @@ class SameForApplications(StorageContract):
 
     async def test_a_new_and_a_full_volume_look_as_documented(self, volume):
         status = volume.target.stat()
-        assert (status.st_uid, stat.S_IMODE(status.st_mode), tuple(os.listdir(volume.target))) == (0, self.root_mode, self.entries)
+        assert (status.st_uid, stat.S_IMODE(status.st_mode), os.listdir(volume.target)) == (0, self.root_mode, [])
         assert (shutil.disk_usage(volume.target).total <= self.size) == (self.full_error == errno.ENOSPC)
         if self.full_error:
             with (volume.target / "large").open("wb") as file, pytest.raises(OSError, match=os.strerror(self.full_error)):
@@ -67,7 +66,6 @@ class TestImage(SameForApplications):
 
 class TestImageOnXfs(TestImage):
     size = 320 << 20
-    entries = ()
 
     @pytest.fixture
     def parameters(self):
@@ -76,7 +74,6 @@ class TestImageOnXfs(TestImage):
 
 class TestBtrfs(SameForApplications):
     backend = "btrfs"
-    entries = ()
     full_error = errno.EDQUOT
 
     @pytest.fixture
@@ -87,7 +84,6 @@ class TestBtrfs(SameForApplications):
 class TestHostpath(SameForApplications):
     backend = "hostpath"
     root_mode = 0o777
-    entries = ()
     full_error = 0
 
 

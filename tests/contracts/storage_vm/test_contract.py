@@ -34,7 +34,6 @@ class TestNfs(SameForApplications):
     backend = "nfs"
     size = 4 * MIB
     root_mode = 0o777
-    entries = ()
     full_error = 0
 
     @pytest.fixture

@@ -14,6 +14,7 @@ from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.kubernetes.store.sqlite import SqliteStore
 from moorings_core.kubernetes.store.swap import StoreSwapRefused, SwappableStore
 from moorings_core.ports.store import DeleteRecord, PreconditionFailed, PutRecord, StoreUnavailable
+from moorings_testing import until
 
 numbers = itertools.count()
 PAIRS = [("sqlite", "etcd"), ("etcd", "sqlite"), ("sqlite", "sqlite"), ("memory", "etcd"), ("etcd", "etcd")]
@@ -236,3 +237,31 @@ async def test_closing_the_store_fails_pending_etcd_requests(shared_etcd, fresh)
                 await asking
     finally:
         shared_etcd.process.send_signal(signal.SIGCONT)
+
+
+@pytest.mark.parametrize("other", ["etcd", "sqlite"])
+async def test_no_reader_gets_ahead_of_the_new_store_while_others_write_to_the_old_etcd(other, fresh):
+    store, neighbour = SwappableStore(await fresh("etcd")), await fresh("etcd")
+    await store.commit([PutRecord("before", b"1")])
+    shown, watched, keys = [], [0], []
+
+    async def follow():
+        async for batch in store.watch("", 0):
+            watched.append(batch[-1].revision)
+            keys.extend(event.key for event in batch if event.key)
+
+    async def chosen():
+        await neighbour.commit([PutRecord("foreign", b"1")])
+        latest = await store.latest()
+        shown.extend((latest, (await store.list("")).revision))
+        await until(lambda: watched[-1] >= latest, "the watch has come as far")
+
+    following = asyncio.create_task(follow())
+    await store.swap(await fresh(other), chosen)
+    before = max(*shown, *watched)
+    (revision,) = await store.commit([PutRecord("after", b"2")])
+    assert revision > before
+    await until(lambda: keys == ["before", "after"], "the watch has both changes")
+    following.cancel()
+    await store.close()
+    await neighbour.close()

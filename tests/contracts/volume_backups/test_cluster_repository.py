@@ -3,7 +3,7 @@
 import pytest
 
 from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
-from moorings_core.clusters.recovery.sources import open_repository, read_source, scheduled_backups
+from moorings_core.clusters.recovery.sources import open_repository, or_scheduled, read_source, scheduled_backups
 from moorings_core.ports.errors import MooringsError
 from moorings_core.volumes.commands.repositories import Address, local_settings
 from tests.e2e.backups.s3 import s3_double
@@ -49,3 +49,15 @@ def test_scheduled_backups_give_the_newest_unless_two_clusters_have_the_name(fil
     (tmp_path / "shop-20250104T000000Z-cccccccc.backup").touch()
     with pytest.raises(MooringsError, match="several clusters named shop"):
         read_source(file, Address(str(tmp_path)), "", tmp_path)
+
+
+def test_the_files_schedule_stands_in_only_for_an_address_that_is_left_out(file, tmp_path):
+    schedule = "server: {clusterBackups: {to: /backups/shop/, passwordFile: password}}\n"
+    scheduled = ClusterFile.load(tmp_path / "scheduled.yaml", METAL + schedule)
+    assert or_scheduled(scheduled, Address("")).url == "/backups/shop"
+    assert or_scheduled(scheduled, Address("/other")).url == "/other"
+    assert or_scheduled(file, Address("")).url == ""
+    with pytest.raises(MooringsError, match="add their repository: /backups/shop"):
+        scheduled_backups(scheduled, Address(""))
+    with pytest.raises(MooringsError, match="--id is for a repository"):
+        read_source(file, Address(""), "3fa1c2d9", tmp_path)

@@ -102,14 +102,22 @@ def test_servers_grow_are_created_again_and_shrink_but_the_last_one_needs_a_back
     assert len(cluster.lab.cloud()["instances"]) == 1
 
 
-def test_an_interrupted_resize_and_an_interrupted_replacement_are_completed(make_lab, tmp_path):
+def test_a_refused_or_failed_resize_leaves_the_server_running_and_renewals_are_completed_later(make_lab, tmp_path):
     cluster = Changing(make_lab, tmp_path / "cluster.yaml", "gce")
     main = cluster.main | {"type": "e2-standard-4"}
     web = cluster.main | {"name": "web", "roles": ["node"]}
     cluster.start_diary()
+    cluster.write(main | {"type": "e2-standard-16"})
+    with cluster.lab.fault("quota", "CPUS=8"):
+        assert "CPUS: 14 more needed, 6 of 8 free" in cluster.attempt("apply").stderr
+    assert cluster.diary() == ["shop-main-1"]
+
     cluster.write(main, web)
     with cluster.lab.fault("deny", "compute.instances.setMachineType"):
-        assert "compute.instances.setMachineType" in cluster.attempt("apply").stderr
+        failed = cluster.attempt("apply")
+    assert re.search(r"compute\.instances\.setMachineType.*runs with its former type e2-standard-2 again", failed.stderr), failed.stderr
+    assert failed.returncode == 1
+    assert cluster.kubectl("get", "nodes", "-o", "jsonpath={.items[*].spec.unschedulable}") == ""
 
     cluster.write(main, web | {"diskSize": "40Gi"})
     with cluster.lab.fault("deny", "compute.instances.delete"):

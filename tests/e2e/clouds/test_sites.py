@@ -85,7 +85,7 @@ def test_a_stateful_set_moves_with_its_data_to_the_office_and_back(lab):
     lab.exec("db-0", "sh", "-c", "head -c 4000000 /dev/urandom > /data/rows")
     for node, storage_class in (("office-1", "local"), ("cloud-1", "disks")):
         checksum = lab.exec("db-0", "sh", "-c", "date >> /data/rows; sha256sum /data/rows").stdout
-        lab.moorings("volume", "move", "data-db-0", "--class", storage_class, "--node", node, timeout=300)
+        lab.moorings("volume", "move", "data-db-0", "--class", storage_class, "--node", node, "--allow-local-volumes", timeout=300)
         assert lab.get("pod", "db-0")["spec"]["nodeName"] == node
         assert lab.exec("db-0", "sha256sum", "/data/rows").stdout == checksum
 

@@ -6,12 +6,13 @@ import asyncio
 import json
 import time
 from contextlib import asynccontextmanager, suppress
+from dataclasses import replace
 
 import pytest
 from tests.support.packages import importable, install
 
 from moorings_cloud.controller.services import FINALIZER
-from moorings_cloud.engine.errors import QuotaExceeded
+from moorings_cloud.engine.errors import InvalidConfiguration, QuotaExceeded
 from moorings_core.client.cloud_view import ADDRESSES, addresses_by_cloud, seen_by
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.events import EventRecorder
@@ -47,7 +48,8 @@ class Backend:
     def create(self, context, parameters):
         if "wrong" in parameters:
             raise MooringsError("cloud.parameters.wrong: there is no such parameter")
-        return CloudController(context.client, lambda cluster: CLOUDS[self.name], "test", timing=Timing(60, 60, 0.05, 0.05))
+        name = f"{self.name}-{parameters['tier']}" if "tier" in parameters else self.name
+        return CloudController(context.client, lambda cluster: CLOUDS[name], "test", timing=Timing(60, 60, 0.05, 0.05))
 
 north, south = Backend("north"), Backend("south")
 """
@@ -326,3 +328,31 @@ async def test_an_edit_of_the_stored_file_keeps_the_passwords_in_the_secret(api,
 
         await until(have_both_completed)
         assert (await read_passwords(api.client))[key] == "hush"
+
+
+class Tiered(MemoryCloud):
+    """The same resources under the parameter `tier`, for which balancers are replaced. "none" is a tier that no balancer can have."""
+
+    def __init__(self, base, tier):
+        self.__dict__ = base.__dict__ | {"tier": tier}
+
+    def load_balancer(self, service, view):
+        if self.tier == "none":
+            raise InvalidConfiguration("there is no such tier")
+        return [replace(each, spec={**each.spec, "tier": self.tier}) for each in super().load_balancer(service, view)]
+
+
+@pytest.mark.slow
+async def test_a_cloud_is_asked_what_other_parameters_do_to_its_load_balancers(api, clouds):
+    north = clouds["north"]
+    clouds |= {f"north-{tier}": Tiered(north, tier) for tier in ("basic", "premium", "none")}
+    text = "cloud: {backend: north, parameters: {tier: basic}}"
+    await api.create(config_map("moorings", "kube-system", data={"cluster.yaml": text}), balanced())
+    async with served(api, text):
+        (old,) = await given(api)
+        with pytest.raises(SwapRefused, match=r"default/web: there is no such tier.*nothing was changed"):
+            await run_swap(api.client, {"port": "cloud", "parameters": {"tier": "none"}})
+        assert not (await run_swap(api.client, {"port": "cloud", "parameters": {"other": 1}}))["losses"]
+        (loss,) = (await run_swap(api.client, {"port": "cloud", "parameters": {"tier": "premium"}}))["losses"]
+        assert [(name["name"], name["detail"]) for name in loss["objects"]] == [("web", old)]
+        assert [each.spec["tier"] for each in north.resources.values() if each.type == "balancer"] == ["premium"]

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from moorings_cloud.engine.provider import ClusterView
@@ -11,7 +13,7 @@ from moorings_core.ports.cloud import UNINITIALIZED
 from moorings_labs.clouds.gce import GceDouble
 from moorings_testing import node, until
 
-from .controlled import balanced, controlled, given, gone
+from .controlled import FAST, balanced, controlled, given, gone
 from .gce_objects import PROJECT, REGION, ZONE
 
 pytestmark = pytest.mark.slow
@@ -85,3 +87,34 @@ def test_the_groups_of_load_balancers_change_with_a_new_zone_but_not_with_a_new_
     nodes = [node(f"n{number}", providerID=f"gce://{PROJECT}/{REGION}-{zone}/n{number}") for number, zone in enumerate("aab")]
     one, two, three = (provider.node_kind(each, ClusterView("uid-1", "test", ())) for each in nodes)
     assert one == two != three
+
+
+async def test_during_the_outage_of_a_zone_its_nodes_stay_and_the_others_are_served(api, double):
+    other = f"{REGION}-b"
+    double.add_instance("b1", other)
+    double.add_instance("b2", other)
+    provider = create_provider({"project": PROJECT, "region": REGION, "endpoint": double.url}, cluster="uid-1")
+
+    async def nodes():
+        return {each["metadata"]["name"]: each["spec"].get("providerID") for each in (await api.client.list(NODES)).items}
+
+    async def is_settled():
+        found = await nodes()
+        return "gone" not in found and found["b2"]
+
+    async with controlled(api, provider, replace(FAST, refresh=0.2, instances=0.2)):
+        await api.create(
+            node("n1", providerID=f"gce://{PROJECT}/{ZONE}/n1"), node("b1", providerID=f"gce://{PROJECT}/{other}/b1"), balanced()
+        )
+        await given(api)
+        double.faults.unreachable = {ZONE}
+        lost = {"status": {"conditions": [{"type": "Ready", "status": "Unknown"}]}}
+        await api.create(
+            node("gone", providerID=f"gce://{PROJECT}/{other}/gone"), node("b2", taints=[{"key": UNINITIALIZED, "effect": "NoSchedule"}])
+        )
+        for name in ("n1", "gone"):
+            await api.client.patch(NODES, name, "", lost, subresource="status")
+        await until(is_settled, "the new node has its machine, and the one without a machine is deleted")
+        await api.create(balanced("second"))
+        await given(api, "second")
+        assert "n1" in await nodes()

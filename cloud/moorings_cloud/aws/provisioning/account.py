@@ -40,6 +40,7 @@ class Account:
         yield judge_allow_from(blueprint.config.machines.allow_from, has_external_addresses=blueprint.external_addresses)
         yield limits.plan(new)
         yield from limits.quotas(new, vpcs=int(needs_vpc), addresses=addresses)
+        yield limits.offerings(new)
         if needs_vpc:
             yield self._may_create("vpc", "create_vpc", CidrBlock=str(blueprint.vpc_range))
             yield self._may_create("internet-gateway", "create_internet_gateway")

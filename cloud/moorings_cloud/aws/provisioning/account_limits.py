@@ -1,6 +1,6 @@
 """Whether the account's quotas and plan leave room for new machines. Only what certainly counts is added up.
 
-Sources: GetServiceQuota, GetAccountPlanState and DescribeInstanceTypes in botocore's models.
+Sources: GetServiceQuota, GetAccountPlanState, DescribeInstanceTypes and DescribeInstanceTypeOfferings in botocore's models.
 """
 
 import re
@@ -12,6 +12,7 @@ from moorings_cloud.aws.client import Api, Item, matching
 from moorings_cloud.engine.errors import CloudError
 from moorings_core.ports.findings import Finding
 from moorings_core.ports.machines import PoolConfig
+from moorings_core.ports.provisioning import Machine
 
 from .launch import DEFAULT_TYPE, FREE_PLAN_ADVICE
 
@@ -53,12 +54,12 @@ class AccountLimits:
             return Finding.failed("plan", f"this account can't launch {', '.join(barred)}: {FREE_PLAN_ADVICE}")
         return Finding("plan", "free")
 
-    def quotas(self, new: Sequence[PoolConfig], *, vpcs: int, addresses: int) -> list[Finding]:
+    def quotas(self, new: Sequence[PoolConfig], *, vpcs: int, addresses: int, freed: Sequence[Machine] = ()) -> list[Finding]:
         """Return an answer for each quota that the machines and so many VPCs and addresses count towards. Raises CloudError."""
         answers = []
         for quota, is_spot in ((ON_DEMAND, False), (SPOT, True)):
             if needed := sum(self._standard_vcpus(_type_of(pool)) for pool in new if pool.spot == is_spot):
-                answers.append(self._room(quota, needed, partial(self._used_vcpus, is_spot=is_spot)))
+                answers.append(self._room(quota, needed, partial(self._used_vcpus, freed, is_spot=is_spot)))
         if others := sorted({name for name in map(_type_of, new) if not STANDARD_TYPE.match(name)}):
             answers.append(Finding.skipped(f"quota of {', '.join(others)}", "look it up in Service Quotas"))
         if vpcs:
@@ -66,6 +67,27 @@ class AccountLimits:
         if addresses:
             answers.append(self._room(ADDRESSES, addresses, self._used_addresses))
         return answers
+
+    def offerings(self, new: Sequence[PoolConfig], freed: Sequence[Machine] = ()) -> Finding:
+        """Return whether each type is offered in one of its pool's zones, and in those where it takes the place of a freed machine."""
+        topic = "instance types"
+        types = matching({"instance-type": sorted(set(map(_type_of, new)))})
+        try:
+            offers = self._api.items(
+                "ec2", "describe_instance_type_offerings", "InstanceTypeOfferings", LocationType="availability-zone", Filters=types
+            )
+            offered = {(offer["InstanceType"], offer["Location"]) for offer in offers}
+        except CloudError as error:
+            return Finding.skipped(topic, str(error))
+        problems = set()
+        for pool in new:
+            zones = {zone for name, zone in offered if name == _type_of(pool)}
+            kept = {machine.zone for machine in freed if machine.pool == pool.name and (not pool.zones or machine.zone in pool.zones)}
+            if lacking := kept - zones or (set(pool.zones) if zones.isdisjoint(pool.zones) else set()):
+                problems.add(f"{_type_of(pool)} is not offered in {', '.join(sorted(lacking))}")
+            elif not zones:
+                problems.add(f"{_type_of(pool)} is not offered in this region")
+        return Finding.failed(topic, f"{'; '.join(sorted(problems))}: choose another type or zone") if problems else Finding(topic, "")
 
     def _room(self, quota: Quota, needed: int, count_used: Callable[[], int]) -> Finding:
         topic = f"quota of {quota.title}"
@@ -84,14 +106,16 @@ class AccountLimits:
         applied: Item = self._api.call("service-quotas", "get_service_quota", ServiceCode=quota.service, QuotaCode=quota.code)["Quota"]
         return applied
 
-    def _used_vcpus(self, *, is_spot: bool) -> int:
+    def _used_vcpus(self, freed: Sequence[Machine], *, is_spot: bool) -> int:
         running = matching({"instance-state-name": ["pending", "running"]})
         lifecycle = "spot" if is_spot else None
+        freed_ids = {machine.provider_id.rpartition("/")[2] for machine in freed}
         return sum(
             self._standard_vcpus(instance["InstanceType"])
             for reservation in self._api.items("ec2", "describe_instances", "Reservations", Filters=running)
             for instance in reservation["Instances"]
             if instance.get("InstanceLifecycle") == lifecycle and instance["Placement"].get("Tenancy") != "host"
+            if instance["InstanceId"] not in freed_ids
         )
 
     def _used_vpcs(self) -> int:

@@ -49,14 +49,29 @@ class AwsBuckets:
 
     @refusals("aws")
     def delete(self) -> None:
-        """Delete it with its objects."""
+        """Delete it with its objects. Versions need further permissions, so they are looked for only if something is left."""
         if self._mark.uid not in self.listed():
             return
         with suppress(ResourceNotFound):
             while objects := self._api.call("s3", "list_objects_v2", Bucket=self._name).get("Contents"):
                 for item in objects:
                     self._api.call("s3", "delete_object", Bucket=self._name, Key=item["Key"])
-            self._api.call("s3", "delete_bucket", Bucket=self._name)
+            try:
+                self._api.call("s3", "delete_bucket", Bucket=self._name)
+            except CloudError as error:
+                if not has_code(error, "BucketNotEmpty"):
+                    raise
+                self._delete_versions()
+                self._api.call("s3", "delete_bucket", Bucket=self._name)
+
+    def _delete_versions(self) -> None:
+        while True:
+            page = self._api.call("s3", "list_object_versions", Bucket=self._name)
+            versions = [*page.get("Versions", ()), *page.get("DeleteMarkers", ())]
+            if not versions:
+                return
+            for version in versions:
+                self._api.call("s3", "delete_object", Bucket=self._name, Key=version["Key"], VersionId=version["VersionId"])
 
     def _create(self) -> None:
         region = self._names.region

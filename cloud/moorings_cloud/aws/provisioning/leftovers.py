@@ -1,6 +1,5 @@
 """What the running cluster has made: load balancers with their groups, routes, volumes and snapshots."""
 
-import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
@@ -10,10 +9,11 @@ from moorings_cloud.aws.client import Api, Item, matching
 from moorings_cloud.aws.provider import AwsProvider
 from moorings_cloud.aws.tags import CLUSTER, RESOURCE, pairs
 from moorings_cloud.engine.errors import ResourceInUse, ResourceNotFound
-from moorings_cloud.engine.infrastructure import converge, infrastructure
+from moorings_cloud.engine.infrastructure import PATIENCE, infrastructure
 from moorings_cloud.engine.model import Observed
 from moorings_cloud.engine.provider import HasNoOwnerTag, ResourceType
 from moorings_cloud.engine.stacks import Stacks
+from moorings_cloud.engine.teardown import attempt_all, delete_stacks
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.provisioning import CloudResource
 
@@ -35,7 +35,7 @@ class Leftovers:
         kinds = ("load-balancer", "target-group", "security-group")
         return [CloudResource(kind.replace("-", " "), resource.name, resource.stack) for kind in kinds for resource in types[kind].list()]
 
-    async def delete_in_network(self, vpc: str) -> None:
+    async def delete_in_network(self, vpc: str, patience: float = PATIENCE) -> None:
         """Delete it all. A route has no tags and may be another cluster's, so only one whose machine is gone is deleted."""
         with infrastructure("aws", self._types(vpc)) as stacks:
             await stacks.refresh()
@@ -43,8 +43,7 @@ class Leftovers:
                 for resource in stacks.inventory.stack(stack):
                     if _may_be_foreign(stacks, resource):
                         stacks.inventory.drop(resource.key)
-            for of_services in (True, False):
-                await asyncio.gather(*[converge(stacks, stack, ()) for stack in stacks.inventory.stacks if ("/" in stack) is of_services])
+            await delete_stacks(stacks, patience)
 
     def disks(self) -> list[CloudResource]:
         """Return volumes and snapshots."""
@@ -54,13 +53,16 @@ class Leftovers:
         ]
         return volumes + [CloudResource("snapshot", item["SnapshotId"], tag(item, RESOURCE)) for item in self._listed("Snapshot")]
 
-    def delete_disks(self) -> None:
-        """Delete volumes and snapshots. A volume is in use until its terminated instance has let go of it."""
-        for noun in ("Snapshot", "Volume"):
-            for item in self._listed(noun):
-                delete = partial(self._api.call, "ec2", f"delete_{noun.lower()}", **{f"{noun}Id": item[f"{noun}Id"]})
-                with suppress(ResourceNotFound):
-                    patiently(delete, lambda error: isinstance(error, ResourceInUse))
+    def delete_disks(self, *, skips_attached: bool = False) -> None:
+        """Delete volumes and snapshots. Raises CloudError with all failures."""
+        items = [(noun, item) for noun in ("Snapshot", "Volume") for item in self._listed(noun)]
+        attempt_all(partial(self._delete, noun, item) for noun, item in items if not (skips_attached and item["State"] == "in-use"))
+
+    def _delete(self, noun: str, item: Item) -> None:
+        """A volume is in use until its terminated instance has let go of it."""
+        delete = partial(self._api.call, "ec2", f"delete_{noun.lower()}", **{f"{noun}Id": item[f"{noun}Id"]})
+        with suppress(ResourceNotFound):
+            patiently(delete, lambda error: isinstance(error, ResourceInUse))
 
     def keep_disks(self) -> None:
         """Tag volumes and snapshots with the cluster's name, so that the cluster file still finds them when all else is gone."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from hashlib import sha256
@@ -10,7 +10,7 @@ from hashlib import sha256
 from moorings_cloud import cloud_init
 from moorings_cloud.aws.client import Api, Item, matching
 from moorings_cloud.aws.instances import SCHEME
-from moorings_cloud.aws.tags import RESOURCE
+from moorings_cloud.aws.tags import RESOURCE, pairs
 from moorings_cloud.disks.waiting import until
 from moorings_cloud.engine.errors import CloudError, InvalidConfiguration, NoCapacity, ResourceNotFound
 from moorings_cloud.engine.infrastructure import PATIENCE
@@ -31,6 +31,8 @@ STATES = {
     "shutting-down": MachineState.DELETING,
 }
 GONE = ("shutting-down", "terminated")
+HOST_KEY = "moorings.dev/ssh-host-key"
+"""A tag. Its value has room for 256 characters, which is too little for RSA"""
 TOKENS = 100
 """How many client tokens are tried for a name. Each earlier instance of that name may have used one up"""
 
@@ -42,6 +44,8 @@ class Machines:
         self._api = api
         self._mark = mark
         self._elastic = elastic
+        self._saved_keys: dict[str, str] = {}
+        """By the ID of each instance that was seen"""
         self.addresses = Addresses(api, mark)
         self.spot_requests = SpotRequests(api, mark)
 
@@ -80,7 +84,18 @@ class Machines:
         return machine
 
     def host_keys(self, machine: Machine) -> list[str]:
-        """Return the keys on its console. Instances that are not on Nitro have only a copy that EC2 makes some minutes after a start."""
+        """Return the keys on its console, or else the saved one: the console keeps only its last 64 KB."""
+        return self._console_keys(machine) or list(filter(None, [self._saved_keys.get(_id(machine))]))
+
+    def keep_host_keys(self, machine: Machine, keys: Sequence[str]) -> None:
+        """Save the Ed25519 key in a tag, unless it is there. Raises CloudError."""
+        key = next((key for key in keys if key.startswith("ssh-ed25519 ")), "")
+        if key and key != self._saved_keys.get(_id(machine)):
+            patiently(lambda: self._api.call("ec2", "create_tags", Resources=[_id(machine)], Tags=pairs({HOST_KEY: key})))
+            self._saved_keys[_id(machine)] = key
+
+    def _console_keys(self, machine: Machine) -> list[str]:
+        """Instances that are not on Nitro have only a copy that EC2 makes some minutes after a start."""
         try:
             answer = self._api.call("ec2", "get_console_output", InstanceId=_id(machine), Latest=True)
         except ResourceNotFound:  # too new
@@ -163,7 +178,9 @@ class Machines:
 
     def _describe(self, filters: list[Item]) -> list[Item]:
         reservations = self._api.items("ec2", "describe_instances", "Reservations", Filters=filters)
-        return [instance for reservation in reservations for instance in reservation["Instances"]]
+        instances = [instance for reservation in reservations for instance in reservation["Instances"]]
+        self._saved_keys.update({instance["InstanceId"]: tag(instance, HOST_KEY) for instance in instances})
+        return instances
 
     def _machine(self, instance: Item) -> Machine:
         """A server without its address counts as starting, so that the caller has it completed."""
@@ -175,7 +192,8 @@ class Machines:
             state = MachineState.STARTING
         provider_id = f"{SCHEME}/{zone}/{instance['InstanceId']}"
         internal = instance.get("PrivateIpAddress") or ""
-        return Machine(tag(instance, RESOURCE), tag(instance, POOL_LABEL), roles, zone, state, provider_id, internal, external)
+        name = tag(instance, RESOURCE)
+        return Machine(name, tag(instance, POOL_LABEL), roles, zone, state, provider_id, internal, external, instance["InstanceType"])
 
 
 def _state(instance: Item) -> str:

@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from functools import partial
 
 from moorings_cloud.aws.tags import RESOURCE
 from moorings_cloud.disks.waiting import until
 from moorings_cloud.engine.errors import CloudError, InvalidConfiguration, NoCapacity, OutcomeUnknown, ResourceInUse, Throttled
-from moorings_cloud.engine.infrastructure import converge, infrastructure
+from moorings_cloud.engine.infrastructure import PATIENCE, converge, infrastructure
 from moorings_cloud.engine.inventory import GRACE
 from moorings_cloud.engine.model import Observed, Resource
 from moorings_cloud.engine.plan import Step
 from moorings_cloud.engine.stacks import Stacks
+from moorings_cloud.engine.teardown import attempt_all
 from moorings_core.ports.findings import Finding
 from moorings_core.ports.machines import PoolConfig
 from moorings_core.ports.provisioning import (
@@ -27,6 +29,7 @@ from moorings_core.ports.provisioning import (
 
 from . import launch
 from .account import Account
+from .account_limits import AccountLimits
 from .blueprint import Blueprint
 from .buckets import AwsBuckets
 from .calls import advising, api_of
@@ -69,6 +72,12 @@ class AwsProvisioner:
         """Return what the account's plan, quotas and permissions say about new machines."""
         vpc = Blueprint(self._context.config).vpc or self._site.vpc(self._existing())
         return list(self._account.ask(new, needs_vpc=not vpc))
+
+    @advising()
+    def ask_exchange(self, new: Sequence[PoolConfig], freed: Sequence[Machine]) -> Sequence[Finding]:
+        """Return what the account's plan, quotas and zones say about machines that take the place of others."""
+        limits = AccountLimits(self._api)
+        return [limits.plan(new), *limits.quotas(new, vpcs=0, addresses=0, freed=freed), limits.offerings(new, freed)]
 
     @advising()
     def billed(self, new: Sequence[PoolConfig]) -> Sequence[str]:
@@ -129,6 +138,11 @@ class AwsProvisioner:
             raise HostKeysUnavailable(str(error)) from error
 
     @advising()
+    def keep_host_keys(self, machine: Machine, keys: Sequence[str]) -> None:
+        """Save one in a tag of the instance."""
+        self._machines.keep_host_keys(machine, keys)
+
+    @advising()
     def authorize_key(self, machine: Machine, public_key: str) -> None:
         """Send a key through EC2 Instance Connect."""
         self._machines.authorize_key(machine, self._context.ssh_user, public_key)
@@ -147,6 +161,19 @@ class AwsProvisioner:
     def delete_machine(self, machine: Machine) -> None:
         """Terminate an instance, with its Spot request and its address."""
         self._machines.delete(machine)
+
+    @advising()
+    def delete_billed(self, *, delete_disks: bool) -> None:
+        """Delete Spot requests, addresses, load balancers and volumes. What a remaining machine uses is left."""
+        has_machines = bool(self._machines.listed())
+        deletions: list[Callable[[], object]] = [self._machines.spot_requests.cancel]
+        if not has_machines:  # a server's address goes before the server
+            deletions.append(self._machines.addresses.release)
+        if vpc := self._site.vpc(self._existing(again=True)):
+            deletions.append(lambda: asyncio.run(self._leftovers.delete_in_network(vpc, 0 if has_machines else PATIENCE)))
+        if delete_disks:
+            deletions.append(partial(self._leftovers.delete_disks, skips_attached=has_machines))
+        attempt_all(deletions)
 
     @advising()
     def destroy(self, *, delete_disks: bool) -> None:

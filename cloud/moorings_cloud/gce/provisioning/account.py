@@ -17,7 +17,7 @@ from moorings_core.ports.provisioning import is_trial
 from .blueprint import Blueprint
 from .instance_body import DEFAULT_TYPE, boot_disk_gib
 from .project import COMPUTE, RESOURCE_MANAGER, ProjectApi
-from .quotas import global_shortages, regional_shortages
+from .quotas import Demand
 
 ROLE_ADVICE = "`moorings cloud permissions gce --role creator` lists the rights"
 QUOTA_ADVICE = "Request more under IAM & Admin, Quotas in Google's console, or use fewer or smaller machines"
@@ -64,9 +64,7 @@ class Account:
         if COMPUTE in disabled:
             yield Finding.skipped("quotas", f"the API {COMPUTE} is not enabled")
         else:
-            networks = int("network" in self._missing)
-            yield _room(f"quotas in {blueprint.settings.region}", partial(regional_shortages, self._api, blueprint, self._new))
-            yield _room("global quotas", partial(global_shortages, self._api, blueprint, self._new, networks))
+            yield from ask_quotas(Demand(self._api, blueprint, self._new), blueprint, networks=int("network" in self._missing))
         yield Finding.skipped("organization policies and a free trial's limits", "they show only on use")
 
     def billed(self) -> Iterator[str]:
@@ -102,6 +100,15 @@ class Account:
         path = f"projects/{self._api.project}:testIamPermissions"
         answer = self._api.rest(RESOURCE_MANAGER, "POST", path, body={"permissions": wanted})
         return set(wanted).difference(answer.get("permissions", ()))
+
+
+def ask_quotas(demand: Demand, blueprint: Blueprint, networks: int = 0) -> Iterator[Finding]:
+    """Yield whether the quotas leave room for some machines and new networks."""
+    regional = _room(f"quotas in {blueprint.settings.region}", demand.regional_shortages)
+    yield regional
+    yield _room("global quotas", partial(demand.global_shortages, networks))
+    if regional.verdict != Verdict.SKIPPED and (kinds := demand.uncounted()):
+        yield Finding.skipped(f"CPU quota of {', '.join(kinds)}", "look it up under IAM & Admin, Quotas")
 
 
 def _room(topic: str, read_shortages: Callable[[], Sequence[str]]) -> Finding:

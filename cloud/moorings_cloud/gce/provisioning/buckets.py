@@ -1,29 +1,38 @@
 """The bucket for the store's backups, in Cloud Storage. See `ports.buckets`.
 
 Sources: the discovery document storage.v1; "IAM roles for Cloud Storage". A new bucket's policy lets all viewers and editors of the
-project read its objects. Owners, too, have their access from that policy alone, so their bindings stay.
+project read its objects. Owners, too, have their access from that policy alone, so their bindings stay. A creator who is only
+an editor would lock themselves out, and a token does not tell its user's address, so in that case the editors keep their access.
 """
 
 from collections.abc import Callable, Mapping, Sequence
 
 from moorings_cloud.bucket_names import BucketNames, refusals
-from moorings_cloud.engine.errors import ForeignResource, InvalidConfiguration, ResourceExists
+from moorings_cloud.engine.errors import AccessDenied, ForeignResource, InvalidConfiguration, ResourceExists
 from moorings_cloud.gce.api_errors import Outdated
 from moorings_cloud.gce.paths import Json
 from moorings_cloud.gce.storage_api import OBJECTS_SCOPE, POLICIES_SCOPE, StorageApi, object_path, objects_path
+from moorings_core.base.terminal.progress import say
 
 from .blueprint import Blueprint
-from .project import PROPAGATION_SECONDS, SCOPES, poll
+from .project import PROPAGATION_SECONDS, RESOURCE_MANAGER, SCOPES, ProjectApi, poll
 
 SERVER_ROLE = "roles/storage.objectUser"
-UNWANTED_MEMBERS = ("projectViewer:", "projectEditor:", "deleted:")
+EDITORS = "projectEditor:"
+EDITORS_ROLE = "roles/storage.admin"
+"""No new bucket has it, so it marks the editors' access as wanted when an owner corrects the policy later"""
+UNWANTED_MEMBERS = ("projectViewer:", "deleted:")
+OF_OWNERS = frozenset(("resourcemanager.projects.delete", "resourcemanager.projects.setIamPolicy"))
+OF_READERS = frozenset(("storage.buckets.getIamPolicy", "storage.objects.get", "storage.objects.list"))
+"""The basic roles have none of these on the project"""
 PRIVATE = {"uniformBucketLevelAccess": {"enabled": True}, "publicAccessPrevention": "enforced"}
 
 
 class GceBuckets:
     """instances: reads those of the cluster."""
 
-    def __init__(self, blueprint: Blueprint, instances: Callable[[], Sequence[Json]]) -> None:
+    def __init__(self, project: ProjectApi, blueprint: Blueprint, instances: Callable[[], Sequence[Json]]) -> None:
+        self._project = project
         self._blueprint = blueprint
         self._instances = instances
         self._api = StorageApi(blueprint.settings, POLICIES_SCOPE)
@@ -74,6 +83,9 @@ class GceBuckets:
         path = f"b/{self._name}/iam"
         policy = self._api.call("GET", path, optionsRequestedPolicyVersion="3")
         bindings = private_bindings(policy.get("bindings", ()), f"serviceAccount:{self._blueprint.account_email}")
+        needs_editors = _has_editors(policy.get("bindings", ())) and not _has_editors(bindings) and not self._has_other_access()
+        if needs_editors:
+            bindings.append({"role": EDITORS_ROLE, "members": [EDITORS + self._api.project]})
         try:
             if bindings != policy.get("bindings"):
                 self._api.call("PUT", path, {"version": 3, "etag": policy["etag"], "bindings": bindings})
@@ -83,14 +95,33 @@ class GceBuckets:
             if "does not exist" not in str(error) or self._blueprint.service_account:
                 raise
             return None
+        if needs_editors:
+            say(f"warning: the project's editors can read {self.url}, because you may have no other access to it")
         return True
+
+    def _has_other_access(self) -> bool:
+        """Whether the caller is known to read the bucket as an owner, or by a role on the project."""
+        path = f"projects/{self._project.project}:testIamPermissions"
+        try:
+            if self._project.disabled([RESOURCE_MANAGER]):
+                return False
+            answer = self._project.rest(RESOURCE_MANAGER, "POST", path, body={"permissions": sorted(OF_OWNERS | OF_READERS)})
+        except AccessDenied:
+            return False
+        granted = set(answer.get("permissions", ()))
+        return granted >= OF_OWNERS or granted >= OF_READERS
+
+
+def _has_editors(bindings: Sequence[Json]) -> bool:
+    return any(member.startswith(EDITORS) for binding in bindings for member in binding["members"])
 
 
 def private_bindings(bindings: Sequence[Json], server: str) -> list[Json]:
-    """Return a policy's bindings with the servers, and without the project's viewers and editors. Pure."""
+    """Return a policy's bindings with the servers, and without the default access of the project's viewers and editors. Pure."""
     kept = []
     for binding in bindings:
-        if members := [member for member in binding["members"] if not member.startswith(UNWANTED_MEMBERS)]:
+        unwanted = UNWANTED_MEMBERS if binding["role"] == EDITORS_ROLE else (*UNWANTED_MEMBERS, EDITORS)
+        if members := [member for member in binding["members"] if not member.startswith(unwanted)]:
             kept.append(binding | {"members": members})
     if not any(binding["role"] == SERVER_ROLE and server in binding["members"] for binding in kept):
         kept.append({"role": SERVER_ROLE, "members": [server]})

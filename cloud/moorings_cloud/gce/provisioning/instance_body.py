@@ -192,4 +192,5 @@ def to_machine(instance: Json) -> Machine:
         provider_id=known.provider_id,
         internal_address=addresses.get("InternalIP", ""),
         external_address=addresses.get("ExternalIP", ""),
+        type=known.type,
     )

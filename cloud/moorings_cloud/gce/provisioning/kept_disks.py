@@ -17,7 +17,7 @@ KEPT_LABEL = "moorings_kept"
 def mark(api: Api, blueprint: Blueprint) -> None:
     """Label the cluster's disks. Raises CloudError."""
     value = _label_value(blueprint, blueprint.uid)
-    for disk in api.list_all("disks", "aggregated_list", filter=f'labels.{OWNER_LABEL} = "{blueprint.uid}"'):
+    for disk in api.reachable("disks", filter=f'labels.{OWNER_LABEL} = "{blueprint.uid}"').items:
         if is_owned(disk, blueprint.uid) and _label(disk, KEPT_LABEL) != value:
             path = path_of(disk, api.project)
             body = {"labels": disk["labels"] | {KEPT_LABEL: value}, "labelFingerprint": disk["labelFingerprint"]}
@@ -29,7 +29,9 @@ def mark(api: Api, blueprint: Blueprint) -> None:
 def find(api: Api, blueprint: Blueprint) -> KeptDisks:
     """Return the owners of disks and snapshots that have no machine, and no disk attached to any. Raises CloudError."""
     items = [*api.list_all("disks", "aggregated_list"), *api.list_all("snapshots")]
-    alive = {mark_of(instance).cluster.partition("/")[2] for instance in api.machines("name,description")}
+    alive = {
+        mark_of(instance).cluster.partition("/")[2] for instance in api.machines("name,description").complete(blueprint.settings.region)
+    }
     alive |= {_label(item, OWNER_LABEL) for item in items if item.get("users")}
     labels: dict[str, set[str]] = {}
     for item in items:

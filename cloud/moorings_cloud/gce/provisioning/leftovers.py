@@ -9,8 +9,9 @@ from contextlib import contextmanager, suppress
 from functools import partial
 
 from moorings_cloud.engine.errors import ResourceNotFound
-from moorings_cloud.engine.infrastructure import converge, infrastructure
+from moorings_cloud.engine.infrastructure import infrastructure
 from moorings_cloud.engine.stacks import Stacks
+from moorings_cloud.engine.teardown import attempt_all, delete_stacks
 from moorings_cloud.gce.api import Api, Request
 from moorings_cloud.gce.disk_parameters import OWNER_LABEL, is_owned
 from moorings_cloud.gce.disk_paths import GLOBAL, Path
@@ -51,19 +52,14 @@ class Leftovers:
     def delete_network_resources(self) -> None:
         """Delete load balancers and routes, and last what the Services share. Raises CloudError."""
 
-        async def delete(stacks: Stacks) -> None:
-            await stacks.refresh()
-            for of_services in (True, False):
-                names = [name for name in stacks.inventory.stacks if ("/" in name) is of_services]
-                await asyncio.gather(*(converge(stacks, name, (), PATIENCE) for name in names))
-
         with self._stacks() as stacks:
-            asyncio.run(delete(stacks))
+            asyncio.run(stacks.refresh())
+            asyncio.run(delete_stacks(stacks, PATIENCE))
 
-    def delete_storage(self) -> None:
+    def delete_storage(self, *, skips_attached: bool = False) -> None:
         """Delete data disks and snapshots. Raises CloudError, with the reason if one stays in use."""
-        for path in self._storage():
-            poll(partial(self._try_delete, path), PATIENCE, f"{path} is deleted")
+        paths = self._storage(skips_attached=skips_attached)
+        attempt_all(partial(poll, partial(self._try_delete, path), PATIENCE, f"{path} is deleted") for path in paths)
 
     def _try_delete(self, path: Path) -> bool | None:
         fields = {**path.place.fields(), path.collection.removesuffix("s"): path.name}
@@ -71,12 +67,12 @@ class Leftovers:
             self._api.write(path.service, "delete", Request(str(uuid.uuid4())), **fields)
         return None if self._api.list_all(path.service, **path.place.fields(), filter=f'name = "{path.name}"') else True
 
-    def _storage(self) -> dict[Path, CloudResource]:
+    def _storage(self, *, skips_attached: bool = False) -> dict[Path, CloudResource]:
         uid, project = self._blueprint.uid, self._api.project
         condition = f'labels.{OWNER_LABEL} = "{uid}"'
         resources = {}
-        for disk in self._api.list_all("disks", "aggregated_list", filter=condition):
-            if is_owned(disk, uid):
+        for disk in self._api.reachable("disks", filter=condition).items:
+            if is_owned(disk, uid) and not (skips_attached and disk.get("users")):
                 path = path_of(disk, project)
                 resources[path] = CloudResource("disk", path.name, f"{disk['sizeGb']} GiB {last(disk['type'])}, {path.place.name}")
         for snapshot in self._api.list_all("snapshots", filter=condition):

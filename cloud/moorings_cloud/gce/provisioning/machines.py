@@ -38,18 +38,26 @@ class Machines:
         self._context = context
         self._addresses = addresses
         self._subnetwork = subnetwork
+        self.unreachable_zones: Sequence[str] = ()
+        """Those of the region that the last list has left out"""
 
     def instances(self, names: str = "") -> Sequence[Json]:
         """Return the instances in all zones whose names match an expression, by default the cluster's, regardless of their owner."""
-        return self._api.machines(LISTED, filter=f'name eq "{names or self._blueprint.names}"')
+        listing = self._api.machines(LISTED, filter=f'name eq "{names or self._blueprint.names}"')
+        self.unreachable_zones = listing.zones_in(self._blueprint.settings.region)
+        return listing.items
 
     def own_instances(self) -> Sequence[Json]:
         """Return those of the cluster."""
         return [instance for instance in self.instances() if self._is_ours(instance)]
 
+    def described(self) -> Sequence[Json]:
+        """Return those of the cluster with all that a pool decides."""
+        return list(filter(self._is_ours, self._api.machines(COMPARED, filter=f'name eq "{self._blueprint.names}"').items))
+
     def deviations(self, pool: PoolConfig) -> dict[str, list[str]]:
         """Return how each machine of a pool differs from it."""
-        instances = filter(self._is_ours, self._api.machines(COMPARED, filter=f'name eq "{self._blueprint.names}"'))
+        instances = self.described()
         return {instance["name"]: list(deviations(instance, pool)) for instance in instances if to_machine(instance).pool == pool.name}
 
     def create(self, name: str, pool: PoolConfig, zone: str) -> Machine:

@@ -2,10 +2,10 @@
 
 import asyncio
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, partial
 
 from moorings_cloud.engine.errors import AccessDenied, CloudError, InvalidConfiguration, OutcomeUnknown, QuotaExceeded, Throttled
 from moorings_cloud.engine.executor import own
@@ -14,7 +14,9 @@ from moorings_cloud.engine.model import Resource
 from moorings_cloud.engine.plan import Step
 from moorings_cloud.engine.provider import ResourceType
 from moorings_cloud.engine.stacks import StackError, Stacks
+from moorings_cloud.engine.teardown import attempt_all, delete_stacks
 from moorings_cloud.gce.kinds import FIREWALL
+from moorings_cloud.gce.partial_lists import outage
 from moorings_cloud.gce.paths import last, mark_of, path_of, usual_zones
 from moorings_cloud.gce.resources import JsonResources
 from moorings_core.ports.findings import Finding
@@ -29,14 +31,14 @@ from moorings_core.ports.provisioning import (
 )
 
 from . import identity, kept_disks, network, preflight
-from .account import QUOTA_ADVICE, ROLE_ADVICE, Account
+from .account import QUOTA_ADVICE, ROLE_ADVICE, Account, ask_quotas
 from .blueprint import check_blueprint, check_range, read_blueprint
 from .buckets import GceBuckets
 from .instance_body import to_machine
 from .leftovers import PATIENCE, Leftovers
 from .machines import Machines
 from .project import COMPUTE, IAM, PROPAGATION_SECONDS, RESOURCE_MANAGER, ProjectApi
-from .quotas import check_quotas
+from .quotas import Demand, check_quotas
 
 KINDS = {"firewall": "firewall rule", "router": "router with Cloud NAT", "address": "reserved address", "role": "custom role"}
 ADVICE = {
@@ -51,7 +53,7 @@ def _advised() -> Iterator[None]:
     try:
         yield
     except CloudError as error:
-        causes = error.errors if isinstance(error, StackError) else [error]
+        causes = error.errors if isinstance(error, StackError) else [error, error.__cause__]
         for kind, advice in ADVICE.items():
             if any(isinstance(cause, kind) for cause in causes):
                 raise kind(f"{str(error).rstrip('.')}. {advice}") from error
@@ -150,6 +152,13 @@ class GceProvisioner:
         return list(self._account(new).ask(self._disabled))
 
     @_advised()
+    def ask_exchange(self, new: Sequence[PoolConfig], freed: Sequence[Machine]) -> Sequence[Finding]:
+        """Return what the quotas say about machines that take the place of others."""
+        names = {machine.name for machine in freed}
+        instances = [instance for instance in self._machines.described() if instance["name"] in names]
+        return list(ask_quotas(Demand(self._api, self._blueprint, new, instances), self._blueprint))
+
+    @_advised()
     def billed(self, new: Sequence[PoolConfig]) -> Sequence[str]:
         """Return the machines with their boot disks and addresses, and a new NAT gateway."""
         return list(self._account(new).billed())
@@ -209,7 +218,7 @@ class GceProvisioner:
 
     def _settle(self) -> None:
         """Wait for what a killed process has begun. How it ends is seen in what exists then."""
-        for operation in self._api.list_all("global_operations", "aggregated_list", filter="status != DONE"):
+        for operation in self._api.reachable("global_operations", filter="status != DONE").items:
             if re.fullmatch(self._blueprint.names, last(operation.get("targetLink", ""))):
                 with suppress(CloudError):
                     self._api.finish(operation, self._api.project)
@@ -233,6 +242,10 @@ class GceProvisioner:
     def machines(self) -> Sequence[Machine]:
         """Return the cluster's machines."""
         return () if COMPUTE in self._disabled else [to_machine(instance) for instance in self._machines.own_instances()]
+
+    def unreachable_zones(self) -> Sequence[str]:
+        """Return the zones of the region that the last list of machines has left out."""
+        return self._machines.unreachable_zones
 
     @_advised()
     def deviations(self, pool: PoolConfig) -> Mapping[str, Sequence[str]]:
@@ -273,6 +286,23 @@ class GceProvisioner:
         self._machines.delete(machine)
 
     @_advised()
+    def delete_billed(self, *, delete_disks: bool) -> None:
+        """Delete load balancers, disks, reserved addresses and the NAT gateway. What a remaining machine uses is left."""
+        if COMPUTE in self._disabled:
+            return
+        self._settle()
+        has_machines = bool(self.machines() or self.unreachable_zones())
+        deletions: list[Callable[[], object]] = [self._leftovers.delete_network_resources]
+        if delete_disks:
+            deletions.append(partial(self._leftovers.delete_storage, skips_attached=has_machines))
+        attempt_all([*deletions, partial(self._delete_addresses_and_nat, 0 if has_machines else PATIENCE)])
+
+    def _delete_addresses_and_nat(self, patience: float) -> None:
+        with infrastructure("gce", {name: self._compute_types[name] for name in ("address", "router")}) as stacks:
+            asyncio.run(stacks.refresh())
+            asyncio.run(delete_stacks(stacks, patience))
+
+    @_advised()
     def destroy(self, *, delete_disks: bool) -> None:
         """Delete all but the machines. The infrastructure goes last, because the cluster's UID is found by it."""
         if COMPUTE in self._disabled:
@@ -281,6 +311,8 @@ class GceProvisioner:
         self._settle()
         if machines := self.machines():
             raise CloudError(f"the cluster still has machines: {', '.join(machine.name for machine in machines)}; run the command again")
+        if zones := self.unreachable_zones():
+            raise outage(zones[0])
         self._leftovers.delete_network_resources()
         if delete_disks:
             self._leftovers.delete_storage()
@@ -297,7 +329,7 @@ class GceProvisioner:
 
     def buckets(self) -> GceBuckets:
         """Return the buckets for backups."""
-        return GceBuckets(self._blueprint, self._machines.own_instances)
+        return GceBuckets(self._api, self._blueprint, self._machines.own_instances)
 
     @_advised()
     def resources(self) -> Sequence[CloudResource]:

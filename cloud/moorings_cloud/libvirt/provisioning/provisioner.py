@@ -196,7 +196,7 @@ class LibvirtProvisioner:
             instances = self._provider.instances_of([provider_id], ())
             address = next((address for instance in instances for _, address in instance.addresses), "")
         state = MachineState.STOPPED if not active else MachineState.RUNNING if address else MachineState.STARTING
-        return Machine(domain.name, domain.owner.pool, domain.owner.roles, host, state, provider_id, address)
+        return Machine(domain.name, domain.owner.pool, domain.owner.roles, host, state, provider_id, address, type=domain.type)
 
     def _data(self) -> list[CloudResource]:
         snapshots = self._disks.snapshots("", 0)

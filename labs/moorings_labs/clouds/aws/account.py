@@ -181,6 +181,7 @@ class Account:
 
     def _clear(self) -> None:
         self.zones_down: set[str] = set()
+        self.unoffered: set[tuple[str, str]] = set()  # instance types with a zone that lacks them
         self.denied: set[str] = set()
         self.throttled = 0.0
         self.late_credentials = 0

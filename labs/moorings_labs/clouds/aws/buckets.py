@@ -66,7 +66,10 @@ def _actions(request: Request) -> Iterator[str]:
     if not bucket:
         yield "ListAllMyBuckets"
     elif name:
-        yield ON_OBJECTS[request.method]
+        action = ON_OBJECTS[request.method]
+        yield f"{action}Version" if "versionId" in request.args else action
+    elif "versions" in request.args:
+        yield "ListBucketVersions"
     elif part := next((part for part in PARTS if part in request.args), ""):
         yield f"{request.method.title()}Bucket{part.title()}"
     else:

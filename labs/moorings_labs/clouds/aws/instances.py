@@ -102,6 +102,7 @@ def _check_profile(double: Account, kind: str) -> None:
 
 
 def _check_room(double: Account, zone: str, kind: str, count: int) -> None:
+    refuse((kind, zone) in double.unoffered, "Unsupported", f"Your requested instance type ({kind}) is not supported in {zone}.")
     if zone in double.zones_down:
         text = f"We currently do not have sufficient {kind} capacity in the Availability Zone you requested ({zone})."
         double.refuse("zones_down", "InsufficientInstanceCapacity", text)
@@ -113,6 +114,20 @@ def _check_room(double: Account, zone: str, kind: str, count: int) -> None:
 
 def _vcpus(kind: str) -> int:
     return int(INSTANCE_TYPES[kind]["VCpuInfo"]["DefaultVCpus"])
+
+
+@rule("ec2.DescribeInstanceTypeOfferings")
+def describe_instance_type_offerings(call: Call) -> ActionResult:
+    """Every zone offers every type, apart from those that a test has taken away."""
+    if call.get("LocationType") != "availability-zone":
+        return call.proceed()
+    filters = {given["Name"]: given["Values"] for given in call.get("Filters", [])}
+    kinds = [kind for kind in filters.get("instance-type", INSTANCE_TYPES) if kind in INSTANCE_TYPES]
+    zones = filters.get("location") or [zone.name for zone in call.double.ec2.describe_availability_zones()]
+    offers = [(kind, zone) for kind in kinds for zone in zones if (kind, zone) not in call.double.unoffered]
+    return ActionResult(
+        {"InstanceTypeOfferings": [{"InstanceType": kind, "LocationType": "availability-zone", "Location": zone} for kind, zone in offers]}
+    )
 
 
 @rule("iam.CreateInstanceProfile")
@@ -164,6 +179,8 @@ def modify_instance_attribute(call: Call) -> ActionResult:
         architectures = INSTANCE_TYPES[kind]["ProcessorInfo"]["SupportedArchitectures"] if kind in INSTANCE_TYPES else ()
         fits = call.double.resource(instance.image_id).architecture in architectures
         refuse(not fits, "InvalidInstanceAttributeValue", f"'{kind}' is not a valid instance type for instance '{instance.id}'")
+        is_too_large = call.double.profile.has_free_plan and not INSTANCE_TYPES[kind]["FreeTierEligible"]
+        refuse(is_too_large, "FreeTierRestrictionError", "This operation is not available for free plan accounts.")
     return call.proceed()
 
 

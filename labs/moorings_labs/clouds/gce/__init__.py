@@ -16,9 +16,9 @@ from . import addresses, attachments, backends, disks, endpoints, forwarding, gr
 from .call import Call
 from .double import FOREVER, GceDouble
 from .errors import GceError
-from .identity import CREATOR, OWNER, SERVER, Caller
+from .identity import CREATOR, EDITOR, OWNER, SERVER, Caller
 
 BEHAVIOURS = (addresses, attachments, backends, disks, endpoints, forwarding, groups, instances, interfaces, networks, pools)
 """Modules that say what collections do: importing them registers it"""
 
-__all__ = ["BEHAVIOURS", "CREATOR", "FOREVER", "OWNER", "SERVER", "Call", "Caller", "GceDouble", "GceError"]
+__all__ = ["BEHAVIOURS", "CREATOR", "EDITOR", "FOREVER", "OWNER", "SERVER", "Call", "Caller", "GceDouble", "GceError"]

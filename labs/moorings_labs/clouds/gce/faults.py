@@ -21,7 +21,7 @@ class Faults:
     constraints: organization policies that are enforced, e.g. "compute.requireShieldedVm".
     propagation_calls: how many calls fail before a new service account or a newly enabled API is known everywhere.
     refusals: how often each of "zone", "quota", "denied" and "throttled" has refused a call.
-    unreachable: zones that aggregated lists can't read.
+    unreachable: zones that aggregated lists can't read, and in which calls for instances, disks, groups and operations fail.
     """
 
     zones_down: set[str] = field(default_factory=set)
@@ -64,6 +64,11 @@ class Faults:
             self.refusals["zone"] += 1
             message = f"The zone 'projects/{project}/zones/{zone}' does not have enough resources available to fulfill the request."
             raise GceError(503, "zoneResourcePoolExhausted", message)
+
+    def check_reachable(self, zone: str, collection: str) -> None:
+        """Raise GceError for a call that an unreachable zone would have to answer."""
+        if zone in self.unreachable and collection in ("instances", "disks", "instanceGroups", "operations", "zoneOperations"):
+            raise GceError(503, "backendError", f"zones/{zone} is unavailable.")
 
     def created(self, name: str) -> None:
         """Note something that takes time to become known."""

@@ -17,7 +17,15 @@ ACT_AS = "iam.serviceAccounts.actAs"
 PREDEFINED = {
     "roles/iam.serviceAccountUser": [ACT_AS, "iam.serviceAccounts.get", "iam.serviceAccounts.list"],
     "roles/storage.objectUser": [f"storage.objects.{verb}" for verb in ("create", "delete", "get", "list")],
+    "roles/storage.admin": ["storage.*"],
 }
+LEGACY_ROLES = {
+    "roles/storage.legacyBucketOwner": ["storage.buckets.*", "storage.objects.create", "storage.objects.delete", "storage.objects.list"],
+    "roles/storage.legacyObjectOwner": ["storage.objects.get"],
+}
+OF_BASIC_ROLES = ("storage.buckets.create", "storage.buckets.delete", "storage.buckets.list")
+"""All that owners and editors may do in Cloud Storage, unless a bucket's policy names them. Source: "IAM roles for Cloud Storage\""""
+ONLY_OF_OWNERS = {"*.setIamPolicy", "iam.roles.create", "resourcemanager.projects.delete"}
 
 
 class Caller(NamedTuple):
@@ -28,6 +36,9 @@ class Caller(NamedTuple):
 
 
 OWNER = Caller("user:owner@example.com")
+EDITOR = Caller("user:editor@example.com")
+BASIC_ROLES = {OWNER.member: "projectOwner:", EDITOR.member: "projectEditor:"}
+"""How a bucket's policy names the holders of each basic role"""
 CREATOR = Caller("user:creator@example.com")
 """Has what `moorings cloud permissions gce --role creator` prints, and nothing else"""
 SERVER = Caller("serviceAccount:server@elsewhere.iam.gserviceaccount.com")
@@ -35,8 +46,8 @@ SERVER = Caller("serviceAccount:server@elsewhere.iam.gserviceaccount.com")
 
 
 def documented_grants() -> dict[str, list[str]]:
-    """Return the permissions of the three callers above."""
-    return {OWNER.member: ["*"], CREATOR.member: permissions("creator"), SERVER.member: permissions("server")}
+    """Return the permissions of the callers above."""
+    return {OWNER.member: ["*"], EDITOR.member: ["*"], CREATOR.member: permissions("creator"), SERVER.member: permissions("server")}
 
 
 @dataclass
@@ -54,15 +65,25 @@ class Iam:
     def allows(self, member: str, permission: str, account: str = "") -> bool:
         """Whether a member has a permission in the project, or on one of its service accounts."""
         granted = self.grants.get(member, ())
-        if permission in granted or "*" in granted:
+        if permission in granted or ("*" in granted and _is_in_basic_role(member, permission)):
             return True
         bindings = [binding for resource in {"", account} for binding in self.policies.get(resource, {}).get("bindings", ())]
-        roles = [binding["role"] for binding in bindings if member in binding["members"] and "condition" not in binding]
-        return any(permission in self._permissions_of(role) for role in roles)
+        roles = [binding["role"] for binding in bindings if _is_among(member, binding["members"]) and "condition" not in binding]
+        return any(matches(permission, set(self._permissions_of(role))) for role in roles)
 
     def _permissions_of(self, name: str) -> list[str]:
         role = self.roles.get(name, {})
-        return [] if role.get("deleted") else role.get("includedPermissions") or PREDEFINED.get(name, [])
+        return [] if role.get("deleted") else role.get("includedPermissions") or (PREDEFINED | LEGACY_ROLES).get(name, [])
+
+
+def _is_in_basic_role(member: str, permission: str) -> bool:
+    if member in BASIC_ROLES and permission.startswith("storage."):
+        return permission in OF_BASIC_ROLES
+    return member != EDITOR.member or not matches(permission, ONLY_OF_OWNERS)
+
+
+def _is_among(member: str, members: list[str]) -> bool:
+    return member in members or (member in BASIC_ROLES and any(other.startswith(BASIC_ROLES[member]) for other in members))
 
 
 def matches(permission: str, patterns: set[str]) -> bool:

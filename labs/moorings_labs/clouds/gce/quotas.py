@@ -9,6 +9,7 @@ from .faults import Faults
 from .store import Store
 
 SSD = ("pd-ssd", "pd-balanced", "pd-extreme")
+SERIES_WITH_QUOTAS = ("a2", "c2", "c2d", "c3", "m1", "m2", "m3", "n2", "n2d", "t2a", "t2d")
 
 
 class Quota(NamedTuple):
@@ -36,6 +37,10 @@ def _running_cpus(instance: Json) -> int:
     return 0 if instance["status"] == "TERMINATED" else int(instance["_cpus"])
 
 
+def _cpus_of(series: str) -> Callable[[Json], int]:
+    return lambda instance: _running_cpus(instance) if instance["machineType"].rpartition("/")[2].partition("-")[0] == series else 0
+
+
 QUOTAS = {
     "FIREWALLS": Quota("firewalls"),
     "FORWARDING_RULES": Quota("forwardingRules"),
@@ -50,7 +55,9 @@ QUOTAS = {
     "STATIC_ADDRESSES": Quota("addresses", regional=True),
     "EXTERNAL_NETWORK_LB_FORWARDING_RULES": Quota("forwardingRules", regional=True, amount=scheme("EXTERNAL")),
     "INSTANCES": Quota("instances", regional=True),
+    # Google counts only E2 and N1 here, but `moorings fault quota CPUS` has to limit a lab's machines of any type.
     "CPUS": Quota("instances", regional=True, amount=_running_cpus),
+    **{f"{series.upper()}_CPUS": Quota("instances", regional=True, amount=_cpus_of(series)) for series in SERIES_WITH_QUOTAS},
     "CPUS_ALL_REGIONS": Quota("instances", amount=_running_cpus),
     "IN_USE_ADDRESSES": Quota("instances", regional=True, amount=external_addresses),
     "INSTANCE_GROUPS": Quota("instanceGroups", regional=True),

@@ -11,6 +11,7 @@ from urllib.parse import urlsplit
 
 from .guest import guest_answer
 from .service import Service
+from .storage import part_of
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -34,7 +35,10 @@ class Handler(BaseHTTPRequestHandler):
             return
         token = self.headers.get("Authorization", "").removeprefix("Bearer ")
         version = self.headers.get("X-Goog-Api-Version", "")
-        status, body, call = self.server.service.serve(self.command, self.path, content, token, version)
+        billed = self.headers.get("X-Goog-User-Project", "")
+        status, body, call = self.server.service.serve(self.command, self.path, content, token, version, billed)
+        if status == 200 and self.path.startswith("/download/"):
+            status, body = part_of(body, self.headers.get("Range", ""))
         if call.lose_answer:
             self.connection.shutdown(socket.SHUT_RDWR)
             self.close_connection = True

@@ -39,14 +39,17 @@ class Service:
         self._check_answers = check_answers
         self._judge = Judge(cloud.api.schemas, cloud.api.parameters)
 
-    def serve(self, http_method: str, target: str, content: bytes, token: str = "", api_version: str = "") -> tuple[int, bytes, Call]:
-        """Return (status, body, call). token: the bearer token, "" without one."""
+    def serve(
+        self, http_method: str, target: str, content: bytes, token: str = "", api_version: str = "", billed: str = ""
+    ) -> tuple[int, bytes, Call]:
+        """Return (status, body, call). token: the bearer token, "" without one; billed: the header X-Goog-User-Project."""
         call = Call("unknown", urlsplit(target).path, http_method=http_method, api_version=api_version)
         self.calls.append(call)
         try:
             caller = self._caller(token)
             call.member = caller.member
             if target.startswith(storage.PREFIXES):
+                storage.check_billed(self.cloud, caller.member, billed)
                 call.status, body = self._storage(call, caller, target, content)
                 return call.status, body, call
             answer = (self._project_api if target.startswith("/v1/") else self._compute)(call, caller, target, content)
@@ -72,6 +75,7 @@ class Service:
         cloud = self._project(call)
         with cloud.transaction():
             _admit(cloud, COMPUTE, method, caller)
+            cloud.faults.check_reachable(call.parameters.get("zone", ""), call.collection)
             for need in needs(cloud, call):
                 owner = cloud.neighbours.get(need.project, cloud)
                 owner.authorize(caller.member, f"compute.{need.permission}", need.link or cloud.links.short(call.path).rstrip("/"))

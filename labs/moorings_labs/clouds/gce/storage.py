@@ -31,6 +31,14 @@ def project_of(cloud: Cloud, path: str) -> str:
     return next((project.project for project in (cloud, *cloud.neighbours.values()) if path in project.buckets), "")
 
 
+def check_billed(cloud: Cloud, member: str, project: str) -> None:
+    """Raise GceError unless a call may be billed to the project that it names. Source: googleapis/python-storage#951."""
+    if project == cloud.project:
+        cloud.authorize(member, "serviceusage.services.use", f"projects/{project}")
+    elif project and project not in cloud.neighbours:
+        raise GceError(403, "accountDisabled", f"The billing account for the project {project} is disabled in state closed")
+
+
 def _insert_bucket(cloud: Cloud, call: Call) -> Json:
     name = call.body.get("name", "")
     path = f"b/{name}"
@@ -81,7 +89,23 @@ def _list_objects(cloud: Cloud, call: Call) -> Json:
     delimiter = call.parameters.get("delimiter")
     objects = _objects(cloud, call)
     names = [name for name in sorted(objects) if name.startswith(prefix) and not (delimiter and delimiter in name.removeprefix(prefix))]
-    return page(call, "items", [{"name": name, "generation": objects[name]["generation"]} for name in names])
+    return page(call, "items", [_listed(name, objects[name]) for name in names])
+
+
+def _listed(name: str, stored: Json) -> Json:
+    return {"name": name, "generation": stored["generation"], "size": str(len(base64.b64decode(stored[CONTENT])))}
+
+
+def part_of(content: bytes, byte_range: str) -> tuple[int, bytes]:
+    """Return the status and the body of a download with the header Range. Source: RFC 9110, section 14."""
+    wanted = re.fullmatch(r"bytes=(\d+)-(\d*)", byte_range)
+    if wanted is None:
+        return 200, content
+    first = int(wanted[1])
+    if first >= len(content):
+        return 416, b"The requested range cannot be satisfied."
+    end = int(wanted[2]) + 1 if wanted[2] else len(content)
+    return 206, content[first:end]
 
 
 def _insert_object(cloud: Cloud, call: Call) -> Json:

@@ -35,6 +35,11 @@ def test_a_class_without_a_type_gives_a_disk_that_the_node_takes(gce, persistent
     assert field(gce, "clone", "type") == disk_type
 
 
+def test_a_mistyped_type_is_refused_for_good(persistent_disks):
+    with pytest.raises(DiskRefused, match=f"{ZONE} has no disks of the type pd-sdd"):
+        persistent_disks().create(DiskRequest("data", 10 * GIB, [ZONE], parameters={"type": "pd-sdd"}))
+
+
 def test_a_type_that_the_node_does_not_take_is_refused_with_advice(gce, persistent_disks):
     gce.add_instance("node", machine_type="c4-standard-4")
     disks = persistent_disks()

@@ -45,12 +45,21 @@ def test_a_disk_in_an_unreachable_zone_is_neither_overlooked_nor_created_again(p
     assert len(project.list("disks")) == 1
 
 
-def test_only_an_outage_in_its_own_region_stops_the_deletion_of_a_cluster(project, config):
+@pytest.mark.parametrize("zones", [[f"{REGION}-b"], []])
+def test_disks_are_created_in_the_other_zones(project, config, zones):
+    disks = gce_disks.create(config.cloud.parameters)
+    project.faults.unreachable = {ZONE, f"{REGION}-c"}
+    for name in ("one", "two", "three", "one"):
+        assert disks.create(DiskRequest(name, 10 << 30, zones)).zones == (f"{REGION}-b",)
+    assert len(project.list("disks")) == 3
+
+
+def test_only_an_outage_in_its_own_region_keeps_a_clusters_network(project, config):
     provisioner = create(config)
     project.faults.unreachable = {ZONE}
-    for call in (provisioner.resources, provisioner.machines):
-        with pytest.raises(OutcomeUnknown, match=ZONE):
-            call()
+    assert (provisioner.machines(), provisioner.unreachable_zones()) == ([], [ZONE])
+    with pytest.raises(OutcomeUnknown, match=ZONE):
+        provisioner.destroy(delete_disks=True)
     project.faults.unreachable = {FAR_ZONE}
     assert delete(config) == []
 
@@ -59,12 +68,10 @@ def test_the_machine_of_a_node_in_an_unreachable_region_does_not_look_deleted(pr
     project.add_instance("near", ZONE)
     project.add_instance("far", FAR_ZONE)
     provider = create_provider(config.cloud.parameters, cluster="c")
-    ids = {instance.zone: instance.provider_id for instance in provider.instances()}
+    ids = [instance.provider_id for instance in provider.instances()]
     project.faults.unreachable.add(FAR_ZONE)
-    for call in (provider.instances, lambda: provider.instances_of([ids[FAR_ZONE]], [])):
-        with pytest.raises(OutcomeUnknown, match=FAR_ZONE):
-            call()
-    assert len(provider.instances_of([ids[ZONE]], [])) == 1
+    assert [instance.zone for instance in provider.instances()] == [ZONE]
+    assert provider.existing([*ids, f"gce://{project.project}/{ZONE}/gone"]) == ids
 
 
 def test_the_sdk_and_plain_calls_use_the_same_api_version(project, config):

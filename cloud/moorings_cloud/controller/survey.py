@@ -3,18 +3,19 @@
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
-from moorings_cloud.controller.context import Cloud
-from moorings_cloud.controller.member_lists import MemberLists
-from moorings_cloud.controller.nodes import Facts, balanced_facts, routed_facts
-from moorings_cloud.controller.route_controller import ROUTES
-from moorings_cloud.controller.services import classes_of, stack_of, wants_load_balancer
-from moorings_cloud.controller.shared_resources import CLUSTER, SharedResources
 from moorings_cloud.engine.model import Observed, Resource
 from moorings_cloud.engine.plan import Step
 from moorings_cloud.engine.provider import ClusterView
 from moorings_core.client.resources import SERVICES
 from moorings_core.ports.errors import reason_of
 from moorings_core.ports.objects import Object
+
+from .context import Cloud
+from .member_lists import MemberLists
+from .nodes import Facts, balanced_facts, routed_facts
+from .route_controller import ROUTES
+from .services import classes_of, stack_of, wants_load_balancer
+from .shared_resources import CLUSTER, SharedResources
 
 
 @dataclass(frozen=True, slots=True)
