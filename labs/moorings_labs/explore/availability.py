@@ -5,8 +5,10 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 
 from moorings_core.swaps.choice import Section
+from moorings_labs.faults import pod_clocks
 from moorings_labs.host import doctor
 from moorings_labs.lifecycle import cluster_needs
+from moorings_labs.rootless import mode as rootless
 
 from . import catalog
 from .catalog import Family, Restriction
@@ -15,8 +17,8 @@ from .stage import Stage
 from .steps import SWAPS, Step, swap_of
 from .verdicts import BadSearch
 
-NEEDS = {"backup": "restic", "clock": "libfaketime"}
-"""The checks of `moorings doctor`, by the kind that depends on them"""
+NEEDS = {"backup": "restic", "clock-node": "libfaketime"}
+"""The checks of `moorings doctor`, by the variety that depends on them"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,8 +35,8 @@ class Offer:
         return sorted({family.variety for family in self.families})
 
 
-def offer_of(stage: Stage, checks: CheckFile, restriction: Restriction) -> Offer:
-    """Return what can be drawn in a lab that is well. Raises BadSearch."""
+def offer_of(stage: Stage, checks: CheckFile, restriction: Restriction, longest: float = 0) -> Offer:
+    """Return what can be drawn in a lab that is well. longest: the duration of a step, in seconds. Raises BadSearch."""
     inventory = stage.inventory
     if inventory.has_short_timers and inventory.unowned_pods:
         raise BadSearch(
@@ -42,10 +44,13 @@ def offer_of(stage: Stage, checks: CheckFile, restriction: Restriction) -> Offer
             "set `lab.profile: default`, or run it in a Deployment"
         )
     config = stage.lab.config
+    if inventory.unowned_pods and longest >= config.timing.eviction_toleration:
+        raise BadSearch(f"{inventory.unowned_pods[0]} has no owner, and a fault of {longest:g}s would evict it: run it in a Deployment")
     settings = {Section("network"): config.network.backend, Section("services"): config.services.backend}
     settings |= {Section("storage", entry.name): entry.backend for entry in config.storage}
-    unavailable = {kind: reason for kind, reason in _missing(stage) if restriction.allows_kind(kind)}
-    families = [family for family in catalog.families(inventory, config, checks, restriction) if family.kind not in unavailable]
+    missing = {name: reason for name, reason in _missing(stage) if name not in checks.steps}
+    unavailable = {name: reason for name, reason in missing.items() if restriction.allows_kind(name.removesuffix("-node"), name)}
+    families = [family for family in catalog.families(inventory, config, checks, restriction) if family.variety not in unavailable]
     unavailable |= _refused_swaps(stage, families)
     families = [narrowed for family in families if (narrowed := _without(family, unavailable))]
     targets = (*inventory.workloads, *inventory.machines, *inventory.devices, *inventory.claims)
@@ -61,7 +66,12 @@ def offer_of(stage: Stage, checks: CheckFile, restriction: Restriction) -> Offer
 
 def _missing(stage: Stage) -> Iterator[tuple[str, str]]:
     if not stage.inventory.with_disks:
-        yield from ((kind, "no node has a `disk`") for kind in catalog.GROUPS["disk"])
+        kinds = ("power-cut",) if stage.inventory.volumes else catalog.GROUPS["disk"]
+        yield from ((kind, "no node has a `disk`") for kind in kinds)
+    if rootless.lacks_cgroups():
+        yield "cpu", "it needs root or a delegated cgroup v2"
+    if problem := pod_clocks.problem():
+        yield "clock", problem
     probes = {check.name: check.probe for check in doctor.LAB_FEATURES}
     for kind, need in NEEDS.items():
         if problem := probes[need]():

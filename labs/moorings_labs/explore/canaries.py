@@ -21,6 +21,8 @@ SERVE = f"trap exit TERM; nc -ll -p {DENIED_PORT} -e cat & nc -ll -p {ECHO_PORT}
 """Like many servers, it ends at once on SIGTERM, so only the endpoint drain keeps requests from failing"""
 GRACE_SECONDS = 4
 """The least that leaves the endpoint drain its default time"""
+PRE_STOP = {"preStop": {"exec": {"command": ["sleep", "2"]}}}
+"""What users of upstream's kubelet write in place of an endpoint drain"""
 APPEND = f'read record && printf "\\n%s\\n" $record >>{LOG} && sync {LOG} && echo $record'
 """The first newline ends a record that a full disk has cut short"""
 STORE = f"""
@@ -42,9 +44,10 @@ def claim_of(writer: str) -> str:
     return f"data-{writer}-0"
 
 
-def objects(storage_classes: Sequence[str]) -> list[Object]:
+def objects(storage_classes: Sequence[str], has_drain: bool = True) -> list[Object]:
     """Return all canaries. The policy comes first, so that no pod is ever without it."""
     policy = {"podSelector": {}, "ingress": [{"ports": [{"port": ECHO_PORT}]}]}
+    server = _server() if has_drain else _server(lifecycle=PRE_STOP)
     selector = {"matchLabels": {"app": REPLICAS}}
     spread = {"maxSkew": 1, "topologyKey": "kubernetes.io/hostname", "whenUnsatisfiable": "ScheduleAnyway", "labelSelector": selector}
     return [
@@ -52,8 +55,8 @@ def objects(storage_classes: Sequence[str]) -> list[Object]:
         _service("echo", {"serves": "echo"}, ECHO_PORT),
         _service("stream", {"app": PROBE}, ECHO_PORT),
         _service("denied", {"app": REPLICAS}, DENIED_PORT),  # no policy keeps a probe from itself
-        _workload("DaemonSet", PROBE, {**_server(), "tolerations": [{"operator": "Exists"}]}, {"serves": "echo"}),
-        _workload("Deployment", REPLICAS, {**_server(), "topologySpreadConstraints": [spread]}, {"serves": "echo"}, replicas=3),
+        _workload("DaemonSet", PROBE, {**server, "tolerations": [{"operator": "Exists"}]}, {"serves": "echo"}),
+        _workload("Deployment", REPLICAS, {**server, "topologySpreadConstraints": [spread]}, {"serves": "echo"}, replicas=3),
         *map(_writer, storage_classes),
     ]
 
@@ -70,8 +73,8 @@ def records(log: str) -> set[int]:
     return {int(word) for word in log.replace("\0", " ").split() if word.isascii() and word.isdecimal()}
 
 
-def _server() -> Object:
-    return _pod(SERVE, readinessProbe={"tcpSocket": {"port": ECHO_PORT}, "periodSeconds": 1, "timeoutSeconds": 5})
+def _server(**fields: object) -> Object:
+    return _pod(SERVE, readinessProbe={"tcpSocket": {"port": ECHO_PORT}, "periodSeconds": 1, "timeoutSeconds": 5}, **fields)
 
 
 def _writer(storage_class: str) -> Object:

@@ -10,7 +10,7 @@ from moorings_core.ports.cluster import ClusterConfig
 from . import canaries
 from .check_file import CheckFile
 from .inventory import Inventory
-from .steps import Step, Value
+from .steps import LEADER, Step, Value
 
 Options = Mapping[str, Value]
 GROUPS = {
@@ -29,12 +29,28 @@ GROUPS = {
         "reorder",
     ),
     "disk": ("power-cut", "disk-full", "io-error", "slow-disk"),
-    "processes": ("kill", "freeze", "memory", "clock", "flush"),
+    "processes": ("kill", "freeze", "memory", "cpu", "clock", "flush"),
     "operations": ("delete-pod", "rollout", "drain", "swap-network", "swap-proxy", "swap-storage", "move", "backup"),
 }
-"""All built-in kinds. Disk faults need a node with `disk`"""
-PROGRAMS = ("server", "agent", "containerd", "ceph-mon", "ceph-osd")
-VARIETIES = (*(f"{kind}-{program}" for kind in ("kill", "freeze") for program in PROGRAMS), "flush-cni", "flush-proxy")
+"""All built-in kinds that are drawn"""
+MAX_GROUP = 5
+"""Replicas that a fault hits in turn. Groups that elect a leader are seldom larger, and more would take up the whole search"""
+APPLICATION_SHARE = 0.75
+"""Of the weights, with a check file"""
+PROGRAMS = (
+    "server",
+    "agent",
+    "containerd",
+    "ceph-mon",
+    "ceph-osd",
+    "etcd",
+    "apiserver",
+    "controller-manager",
+    "scheduler",
+    "controller",
+    "kubelet",
+)
+VARIETIES = (*(f"{kind}-{program}" for kind in ("kill", "freeze") for program in PROGRAMS), "flush-cni", "flush-proxy", "clock-node")
 OWN_GROUP = "own"
 NETWORKS = ("vxlan", "routed", "wireguard", "underlay")
 PROXIES = ("nftables", "ebpf", "ipvs")
@@ -59,7 +75,7 @@ class Family:
     @property
     def variety(self) -> str:
         """That of all its steps."""
-        return self.step("", next(iter(self.variants), {})).variety
+        return self.step(next(iter(self.targets), ""), next(iter(self.variants), {})).variety
 
     def step(self, target: str, options: Options) -> Step:
         """Return one of its steps, without times."""
@@ -103,14 +119,36 @@ def families(inventory: Inventory, config: ClusterConfig, checks: CheckFile, res
     everything = [
         *_network(inventory),
         *_single_replicas(inventory),
+        *_quorums(inventory),
+        *_parts_of_pods(inventory),
         *_disks(inventory),
         *_processes(inventory),
         *_operations(inventory, config),
-        *own,
     ]
+    everything = [*(family for family in everything if family.kind not in checks.steps), *own]
     wanted = [family for family in everything if restriction.allows_kind(family.kind, family.variety)]
     narrowed = [replace(family, targets=list(filter(restriction.allows_target, family.targets))) for family in wanted]
-    return [family for family in narrowed if family.targets and family.variants]
+    possible = [family for family in narrowed if family.targets and family.variants]
+    return _favouring_application(possible, inventory) if checks.declarations else possible
+
+
+def sides_of(workload: str, inventory: Inventory) -> list[Value]:
+    """Return the values of `replica` that are worth trying: the leader if the check file names it, and otherwise each."""
+    return [LEADER] if workload in inventory.with_leaders else list(range(min(inventory.replicas[workload], MAX_GROUP)))
+
+
+def is_of_application(target: str, inventory: Inventory) -> bool:
+    """Whether a target is one of the user's workloads. The user's own steps have none."""
+    return not target or target in inventory.workloads
+
+
+def _favouring_application(everything: Sequence[Family], inventory: Inventory) -> list[Family]:
+    own = [family for family in everything if is_of_application(family.targets[0], inventory)]
+    others = [family for family in everything if not is_of_application(family.targets[0], inventory)]
+    if not own or not others:
+        return list(everything)
+    factor = APPLICATION_SHARE / (1 - APPLICATION_SHARE) * sum(each.weight for each in others) / sum(each.weight for each in own)
+    return [*(replace(family, weight=family.weight * factor) for family in own), *others]
 
 
 def _network(inventory: Inventory) -> Iterator[Family]:
@@ -133,11 +171,48 @@ def _network(inventory: Inventory) -> Iterator[Family]:
 def _single_replicas(inventory: Inventory) -> Iterator[Family]:
     """Replicas disagree only if a fault spares some of them."""
     for workload, count in inventory.replicas.items():
-        variants = [{"replica": number} for number in range(count)]
+        variants: list[Options] = [{"replica": number} for number in range(count)]
+        if workload in inventory.with_leaders:
+            variants += [{"replica": LEADER}] * count
         share = 1 / len(inventory.replicas)
         yield Family("partition", [workload], 4 * share, variants)
         yield Family("freeze", [workload], 4 * share, variants)
         yield Family("kill", [workload], share, variants, lasts=False)
+
+
+def _quorums(inventory: Inventory) -> Iterator[Family]:
+    for workload, count in inventory.replicas.items():
+        shares = ("one", "majority", "minority", "others") if count > 2 else ("one",)
+        choices: list[Options] = [{"replica": replica, "share": share} for replica in sides_of(workload, inventory) for share in shares]
+        splits = [*choices, *({**choice, "clients": side} for choice in choices for side in ("chosen", "others"))]
+        bridges: list[Options] = [{"replica": number, "share": "bridge"} for number in range(min(count, MAX_GROUP)) if count > 2]
+        weight = 1 / len(inventory.replicas)
+        yield Family("partition", [workload], 4 * weight, splits)
+        yield Family("partition", [workload], weight, bridges)
+        yield Family("partition", [workload], 0.5 * weight, ({"share": "all"},))
+        yield Family("partition", [workload], weight, [{**choice, "one_way": True} for choice in choices])
+        yield Family("delay", [workload], weight, [{**choice, "delay": "500ms"} for choice in choices])
+        yield Family("freeze", [workload], weight, choices)
+        yield Family("kill", [workload], 2 * weight, choices, lasts=False)
+        if workload in inventory.on_disks:
+            yield Family("power-cut", [workload], 3 * weight, choices)
+    yield Family("power-cut", inventory.on_disks, 2)
+
+
+def _parts_of_pods(inventory: Inventory) -> Iterator[Family]:
+    """Clocks disagree only if a fault spares some of them."""
+    skews: list[Options] = [{"seconds": 90}, {"seconds": -90}, {"seconds": 0, "drift": 50}, {"seconds": 30, "every": "1s"}]
+    for workload in inventory.workloads:
+        weight = 1 / len(inventory.workloads)
+        replicas: list[Options] = [{"replica": each} for each in sides_of(workload, inventory)] if workload in inventory.replicas else [{}]
+        containers = [{**replica, "container": name} for replica in replicas for name in inventory.containers.get(workload, ())]
+        volumes = [{**replica, "volume": path} for replica in replicas for path in inventory.volumes.get(workload, ())]
+        yield Family("clock", [workload], 2 * weight, [{**replica, **skew} for replica in replicas for skew in skews])
+        yield Family("cpu", [workload], weight, [{**replica, "percent": 1} for replica in replicas])
+        yield Family("kill", [workload], weight, containers, lasts=False)
+        yield Family("freeze", [workload], weight, containers)
+        for kind in ("disk-full", "io-error", "slow-disk"):
+            yield Family(kind, [workload], 0.7 * weight, volumes)
 
 
 def _disks(inventory: Inventory) -> Iterator[Family]:
@@ -152,10 +227,11 @@ def _processes(inventory: Inventory) -> Iterator[Family]:
     yield Family("kill", inventory.machines, 2)
     yield Family("freeze", inventory.machines, 1.5)
     yield Family("memory", inventory.nodes, 0.3)
-    yield Family("clock", inventory.machines, 0.3)
+    yield Family("clock", inventory.machines if inventory.shifts_clocks else (), 0.3)
     for component in ("cni", "proxy"):
         yield Family("flush", inventory.nodes, 1, ({"component": component},), lasts=False)
-    programs = [("server", inventory.servers, 1), ("agent", inventory.nodes, 1.5), ("containerd", inventory.nodes, 0.5)]
+    programs = [(program, inventory.servers, 1 / len(inventory.server_programs)) for program in inventory.server_programs]
+    programs += [(program, inventory.nodes, 0.5 if program == "containerd" else 1.5) for program in inventory.node_programs]
     if inventory.has_ceph:
         programs += [("ceph-mon", ("ceph",), 0.5), ("ceph-osd", ("ceph",), 0.5)]
     for program, targets, weight in programs:
@@ -172,6 +248,8 @@ def _operations(inventory: Inventory, config: ClusterConfig) -> Iterator[Family]
         yield Family("swap-network", NETWORKS, 2, lasts=False)
     if config.services.backend in PROXIES:
         yield Family("swap-proxy", PROXIES, 1.5, lasts=False)
+    if not inventory.moves_volumes:
+        return
     pools = [entry for entry in config.storage if entry.backend in POOLS]
     for entry in pools:
         backends = [{"backend": backend, **parameters} for backend, parameters in POOLS.items()]

@@ -6,7 +6,8 @@ from random import Random
 
 from moorings_core.swaps.choice import Section
 
-from .catalog import Family
+from . import openings
+from .catalog import MAX_GROUP, Family, is_of_application
 from .excuses import Effect, Subject, effect_of, subjects_of
 from .inventory import Inventory
 from .steps import SWAPS, Round, Step, swap_of
@@ -14,7 +15,10 @@ from .steps import SWAPS, Round, Step, swap_of
 SIZES = {1: 1, 2: 2, 3: 3, 4: 4}
 """The weights of the numbers of steps in a round"""
 DURATIONS = {1: 2, 2: 2, 4: 3, 8: 2, 16: 1.5}
-"""The weights of seconds. The longest outlasts usual leases and timeouts"""
+"""The weights of seconds"""
+FAILOVER_SECONDS = 45
+"""For some faults of replicas. It outlasts usual failovers: Redis Sentinel and Patroni begin theirs after 30 s"""
+FAILOVER_WEIGHT = 1
 MAX_GAP = 4.0
 """Between the starts of two steps, and about how long one without a duration is under way"""
 FIRST_DURATIONS = {8: 1, 16: 1}
@@ -24,8 +28,6 @@ CLEAR_SHARE = 0.75
 CANDIDATES = 6
 MAX_ATTEMPTS = 50
 PEER_CHANCE = 0.5
-MAX_GROUP = 5
-"""Replicas that a fault hits in turn. Groups that elect a leader are seldom larger, and more would take up the whole search"""
 Pair = tuple[str, str]
 Situation = tuple[str, str, frozenset[Subject]]
 """A variety, its target unless that is a device, and what it explains"""
@@ -39,8 +41,11 @@ def pair_of(first: Step, second: Step) -> Pair:
 class Drawer:
     """The source of all rounds of a search."""
 
-    def __init__(self, seed: int, families: Sequence[Family], settings: Mapping[Section, str], inventory: Inventory) -> None:
-        """settings: the backends of a new lab."""
+    def __init__(
+        self, seed: int, families: Sequence[Family], settings: Mapping[Section, str], inventory: Inventory, durations: Sequence[float] = ()
+    ) -> None:
+        """settings: the backends of a new lab. durations: the seconds to draw from, instead of the usual ones."""
+        self._durations = durations
         self._inventory = inventory
         self._situations = Counter[Situation]()
         """those that no other step of their round has hidden"""
@@ -51,6 +56,8 @@ class Drawer:
         self._singles = Counter[Pair]()
         self._pairs = Counter[Pair]()
         self._last_round: Round = []
+        self._openings = openings.plan(self._random, inventory, families, max(durations, default=FAILOVER_SECONDS))
+        self._was_opening = False
 
     def begin_run(self) -> None:
         """Note that the next round is played in a new lab."""
@@ -59,17 +66,23 @@ class Drawer:
 
     def draw(self) -> Round:
         """Return a round, which is empty only if no step would change anything. Each step begins while an earlier one is under way."""
-        steps = self._on_next_replica() or self._overlapping()
+        steps = self._opening() or self._on_next_replica() or self._overlapping()
         hidden = self._hidden(steps)
         self._situations.update(self._situation(step) for step in steps if step not in hidden)
         self._last_round = sorted(steps, key=lambda step: step.at)
         return self._last_round
 
+    def _opening(self) -> Round:
+        waiting = self._openings.first or ([] if self._was_opening else self._openings.later)
+        self._was_opening = bool(waiting)
+        return [waiting.pop(0)] if waiting else []
+
     def _on_next_replica(self) -> Round:
-        """Only one replica leads, and nothing says which. So a lasting fault goes round until it has hit each in a clear round."""
+        """Only one replica leads. Unless the check file says which, a lasting fault goes round until it has hit each in a clear round."""
         for step in self._last_round:
             replicas = self._inventory.replicas.get(step.target, 0)
-            if "replica" in step.options and step.duration and replicas <= MAX_GROUP:
+            is_blind = step.options.keys() == {"replica"} and step.target not in self._inventory.with_leaders
+            if is_blind and step.duration and replicas <= MAX_GROUP:
                 number = (int(step.options["replica"]) + 1) % replicas
                 following = Step(step.kind, step.target, duration=step.duration, replica=number)
                 if not self._situations[self._situation(following)]:
@@ -89,28 +102,42 @@ class Drawer:
             if step.kind in SWAPS:
                 section, choice = swap_of(step)
                 self._settings[section] = choice.backend
-            is_first = step.duration and not self._situations[self._situation(step)]
-            steps.append(step.timed(self._start(steps), self._weighted(FIRST_DURATIONS) if is_first else step.duration))
+            steps.append(step.timed(self._start(steps), self._duration(step) if step.duration else 0))
         return steps
 
     def _candidates(self, chosen: Round, *, is_clear: bool) -> list[Step]:
+        """All are for the application or all for the cluster, or the cluster's many kinds would win by being unfamiliar."""
+        is_own = is_of_application(self._any_step(self._families).target, self._inventory)
+        alike = [family for family in self._families if is_of_application(family.targets[0], self._inventory) == is_own]
+        return self._candidates_of(alike, chosen, is_clear) or self._candidates_of(self._families, chosen, is_clear)
+
+    def _candidates_of(self, families: Sequence[Family], chosen: Round, is_clear: bool) -> list[Step]:
         candidates: list[Step] = []
         for _ in range(MAX_ATTEMPTS):
-            step = self._any_step()
+            step = self._any_step(families)
             if not self._is_pointless(step, chosen) and not (is_clear and self._hidden([*chosen, step])):
                 candidates.append(step)
             if len(candidates) == CANDIDATES:
                 break
         return candidates
 
-    def _any_step(self) -> Step:
+    def _any_step(self, families: Sequence[Family]) -> Step:
+        """Its duration only says whether it lasts."""
         random = self._random
-        (family,) = random.choices(self._families, [each.weight for each in self._families])
+        (family,) = random.choices(families, [each.weight for each in families])
         target = random.choice(family.targets)
         peers = [peer for peer in family.peers if peer != target]
         peer = {"peer": random.choice(peers)} if peers and random.random() < PEER_CHANCE else {}
         step = family.step(target, {**peer, **random.choice(family.variants)})
-        return step.timed(0, self._weighted(DURATIONS) if family.lasts else 0)
+        return step.timed(0, 1 if family.lasts else 0)
+
+    def _duration(self, step: Step) -> float:
+        is_first = not self._situations[self._situation(step)]
+        if self._durations:
+            return max(self._durations) if is_first else self._random.choice(self._durations)
+        weights = FIRST_DURATIONS if is_first else DURATIONS
+        may_fail_over = "replica" in step.options and step.kind in ("partition", "freeze")
+        return self._weighted({**weights, FAILOVER_SECONDS: FAILOVER_WEIGHT} if may_fail_over else weights)
 
     def _is_pointless(self, step: Step, chosen: Round) -> bool:
         """Two swaps of one port in a round would race, so that the backend afterwards is unknown."""
@@ -130,7 +157,8 @@ class Drawer:
 
     def _situation(self, step: Step) -> Situation:
         is_device = step.target in (*self._inventory.machines, *self._inventory.devices)
-        target = "" if is_device else f"{step.target} {step.options.get('replica', '')}"
+        parts = [str(step.options.get(name, "")) for name in ("replica", "share", "container")]
+        target = "" if is_device else " ".join((step.target, *parts))
         return step.variety, target, self._explained([step])
 
     def _hidden(self, steps: Round) -> list[Step]:

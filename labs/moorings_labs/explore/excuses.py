@@ -15,6 +15,10 @@ SEAMLESS = ("swap-network", "swap-proxy")
 RESTARTING = ("kill", "power-cut", "io-error", "clock")
 SILENCING = ("partition", "reject", "link-down", "kill", "freeze", "power-cut")
 """A server then misses all nodes at once, and evicts nothing. If it misses them one by one, it replaces their pods"""
+REBOOTING = ("power-cut", "io-error")
+"""With pods as their target, these restart the pods' nodes"""
+SILENT_SECONDS = 30
+"""After which a node of the default profile may count as lost, given the period of its heartbeats and its time to recover"""
 STORAGE_OPERATIONS = ("swap-storage", "move", "backup")
 
 
@@ -60,6 +64,8 @@ def effect_of(step: Step, inventory: Inventory) -> Effect:
         return Effect.NONE
     if step.kind == "drain":
         return Effect.DISTURBANCE | Effect.CHURN
+    if step.kind in REBOOTING and name_grammar.parse(step.target):
+        return Effect.DISTURBANCE | Effect.STALENESS | Effect.OUTAGE | Effect.RESTART
     if step.kind in STORAGE_OPERATIONS or name_grammar.parse(step.target):
         return Effect.DISTURBANCE
     if step.kind == "flush":
@@ -71,11 +77,13 @@ def _effect_on_machine(step: Step, inventory: Inventory) -> Effect:
     program = str(step.options.get("program", ""))
     if program.startswith("ceph"):
         return Effect.NONE
-    if program == "server" or (step.target in inventory.servers and step.target not in inventory.nodes):
+    may_lose_nodes = inventory.has_short_timers or step.duration > SILENT_SECONDS
+    if program in inventory.server_programs or (step.target in inventory.servers and step.target not in inventory.nodes):
         is_partial = step.kind not in SILENCING or "peer" in step.options or "every" in step.options
-        return Effect.STALENESS | Effect.CHURN if is_partial and inventory.has_short_timers else Effect.STALENESS
-    restart = Effect.RESTART if step.kind in RESTARTING and program != "containerd" else Effect.NONE
-    if (program or step.kind == "clock") and not (inventory.has_short_timers and step.duration):
+        may_lose_pods = may_lose_nodes and (is_partial or not inventory.keeps_pods_ready)
+        return Effect.STALENESS | Effect.CHURN if may_lose_pods else Effect.STALENESS
+    restart = Effect.RESTART if step.kind in RESTARTING and program in ("", "agent") else Effect.NONE
+    if (program or step.kind == "clock") and not (may_lose_nodes and step.duration):
         return Effect.STALENESS | restart
     return Effect.STALENESS | Effect.OUTAGE | restart
 

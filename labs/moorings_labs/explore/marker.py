@@ -60,6 +60,8 @@ def _settings(
     recovery: str | float = "60s",
     shrink_for: str | float = "10m",
     repeat: int = 5,
+    durations: str | Sequence[str | float] = (),
+    keep_going: bool = False,
 ) -> Settings:
     """Paths are relative to the test's file."""
     here = item.path.parent
@@ -79,6 +81,8 @@ def _settings(
         shrink_seconds=_seconds("shrink_for", shrink_for),
         repeats=repeat,
         max_rounds=rounds,
+        durations=[_seconds("durations", each) for each in (split_names(durations) if isinstance(durations, str) else durations)],
+        keeps_going=keep_going,
     )
 
 

@@ -25,7 +25,7 @@ def _swap(stage: Stage, step: Step) -> None:
     section, choice = swap_of(step)
     words = [choice.backend, *(f"--parameter={name}={value}" for name, value in choice.parameters.items())]
     if section.name:
-        words = [section.name, *words, "--allow-unowned-pods", *KEEP]
+        words = [section.name, *words, "--allow-unowned-pods", "--allow-local-volumes", *KEEP]
     _run_unless_refused(stage, "swap", section.port, *words)
     stored = stage.cluster.get("configmap", cluster_map.NAME, "-n", cluster_map.NAMESPACE)["data"][cluster_map.FILE]
     if (backend := section.read(stored).backend) != choice.backend:
@@ -35,7 +35,7 @@ def _swap(stage: Stage, step: Step) -> None:
 def _move(stage: Stage, step: Step) -> None:
     namespace, _, claim = inventory.split(step.target)
     flags = [f"--{name.removeprefix('storage_')}={value}" for name, value in step.options.items()]
-    _run_unless_refused(stage, "volume", "move", claim, "-n", namespace, *flags, *KEEP)
+    _run_unless_refused(stage, "volume", "move", claim, "-n", namespace, *flags, "--allow-local-volumes", *KEEP)
 
 
 def _run_unless_refused(stage: Stage, *words: str) -> None:

@@ -13,6 +13,7 @@ from moorings_labs.cluster import CommandFailed
 from moorings_labs.machine_side import runs_on_machine
 
 from .check_file import MODULE
+from .verdicts import Undecided
 
 MAX_TEXT = 2000
 STOP_SECONDS = 5
@@ -29,6 +30,7 @@ class Call:
     problem: str = ""
     is_refuted: bool = False
     is_mistake: bool = False
+    is_undecided: bool = False
 
 
 def call(function: Callable[[], object]) -> Call:
@@ -40,7 +42,7 @@ def call(function: Callable[[], object]) -> Call:
         raise
     except BaseException as error:  # pytest.fail raises no Exception
         is_refuted = isinstance(error, AssertionError) or type(error).__name__ == "Failed"
-        return Call(started, time.time(), describe(error), is_refuted, isinstance(error, MISTAKES))
+        return Call(started, time.time(), describe(error), is_refuted, isinstance(error, MISTAKES), isinstance(error, Undecided))
     if inspect.isawaitable(result) or inspect.isgenerator(result):
         return Call(started, time.time(), f"it returned {result!r}, whose code has not run", is_refuted=True)
     if result is None or result:
@@ -56,14 +58,17 @@ def describe(error: BaseException) -> str:
     if isinstance(error, CommandFailed):
         cause = error.done.stderr.rpartition("moorings: ")[2].strip()  # after the command's target and progress
         return place + (cause or str(error))[-MAX_TEXT:]
+    if isinstance(error, Undecided):
+        return f"{place}{error}"
     return f"{place}{type(error).__name__}: {error}"[:MAX_TEXT].removesuffix(": ")
 
 
 class Repeater:
     """The thread is a daemon, because nothing can interrupt a call that hangs."""
 
-    def __init__(self, name: str, function: Callable[[], object], pause: float) -> None:
+    def __init__(self, name: str, function: Callable[[], object], pause: float, *, until_passed: bool = False) -> None:
         self.name = name
+        self._ends_once_passed = until_passed
         self.turn = threading.Lock()
         """held during each call; hold it to pause the calls"""
         self._function = function
@@ -72,6 +77,7 @@ class Repeater:
         self._successes: deque[Call] = deque(maxlen=10)
         self.last_failure: Call | None = None
         self._running_since = 0.0
+        self._end = 0.0
         self._is_stopped = threading.Event()
         self._thread = threading.Thread(target=self._run, name=name, daemon=True)
         self._thread.start()
@@ -98,14 +104,16 @@ class Repeater:
             return f"{self.name}: {failure.problem}"
         return f"{self.name} has not passed {count} times"
 
-    def stop(self) -> None:
-        """End the calls, and wait briefly for the last."""
+    def stop(self, *, wait: bool = True) -> None:
+        """End the calls. The last one gets a few seconds, counted from the first `stop`."""
+        self._end = self._end or time.monotonic() + STOP_SECONDS
         self._is_stopped.set()
-        self._thread.join(STOP_SECONDS)
+        if wait:
+            self._thread.join(self._end - time.monotonic())
 
     @runs_on_machine
     def _run(self) -> None:
-        while not self._is_stopped.is_set():
+        while not self._is_stopped.is_set() and not (self._ends_once_passed and self.has_passed):
             with self.turn:
                 self._running_since = time.time()
                 result = call(self._function)

@@ -9,6 +9,7 @@ from xml.etree import ElementTree
 
 from moorings_core.base.terminal.output import printable
 
+from .histories.calls import Outcome
 from .results import Finding, Report
 from .steps import Step
 
@@ -20,21 +21,25 @@ def exit_code(report: Report) -> int:
     """Return 0 only if the lab was seen to be well after every round."""
     if report.finding or report.error:
         return EXIT_FINDING
-    return EXIT_OVERLOADED if report.doubts else 0
+    return EXIT_OVERLOADED if report.doubts or report.open_checks else 0
 
 
 def text(report: Report) -> str:
     """Return what was tried, and then the verdict."""
     lines = [*_coverage(report), *(f"dismissed, since its replay passed: {each}" for each in report.dismissals)]
     lines += [f"undecided, since its replay failed under overload too: {each}" for each in report.doubts]
+    lines += [f"undecided: {each}" for each in report.open_checks]
     if report.error:
         lines.append(f"ended early: {_first_line(report.error)}")
-    if report.finding:
-        lines += _finding(report.finding)
+    if report.findings:
+        lines += [line for finding in report.findings for line in _finding(finding)]
+    elif report.open_checks:
+        lines.append("no verdict: a checker could not decide")
     elif report.doubts:
         lines.append("no verdict: the machine is overloaded. Stop other work on it, or choose a smaller lab")
     elif not report.error:
-        lines.append("nothing failed")
+        is_untested = report.requests and not report.reaching_faults
+        lines.append("nothing failed, but no fault reached the application" if is_untested else "nothing failed")
     return _printable_lines("\n".join(lines))
 
 
@@ -59,13 +64,19 @@ def _coverage(report: Report) -> list[str]:
         lines.append(f"  hit no application's packet: {misses}")
     if untried := [variety for variety in report.varieties if variety not in kinds]:
         lines.append("  not tried: " + ", ".join(untried))
-    lines += [
-        f"  {variety} was refused or has failed: {_first_line(why)}" for variety, why in report.refusals.items() if variety in untried
-    ]
+    for variety, why in report.refusals.items():
+        lines.append(f"  {variety} was refused or has failed ({report.skipped[variety]}): {_first_line(why)}")
     for reason in dict.fromkeys(report.unavailable.values()):
         names = ", ".join(name for name, why in report.unavailable.items() if why == reason)
         lines.append(f"  not available: {names}: {_first_line(reason)}")
+    lines.append(f"faults: {report.faults}, of which {report.reaching_faults} reached the application")
+    if report.requests:
+        lines.append("requests: " + ", ".join(f"{count:,} {outcome}" for outcome, count in _requests(report).items()))
     return lines
+
+
+def _requests(report: Report) -> dict[str, int]:
+    return {outcome.value: report.requests[outcome] for outcome in Outcome}
 
 
 def _finding(finding: Finding) -> list[str]:
@@ -81,7 +92,8 @@ def _finding(finding: Finding) -> list[str]:
             lines.append(f"  {number}. {step}")
     lines.append(finding.violation.detail)
     frequency = f"failed {finding.recurrences} of {finding.repeats} times" if finding.repeats else "not repeated"
-    return [*lines, f"{frequency}; saved as {finding.test}, with its timeline {finding.timeline}"]
+    timeline = f", with its timeline {finding.timeline}" if finding.timeline else ""
+    return [*lines, f"{frequency}; saved as {finding.test}{timeline}"]
 
 
 def _first_line(reason: str) -> str:
@@ -97,12 +109,16 @@ def document(report: Report) -> dict[str, object]:
         "rounds": report.rounds,
         "steps": report.steps,
         "finding": _finding_document(report.finding) if report.finding else None,
+        "others": list(map(_finding_document, report.others)),
+        "requests": _requests(report),
+        "faults": {"injected": report.faults, "reached": report.reaching_faults},
         "error": report.error,
-        "undecided": report.doubts,
+        "undecided": [*report.doubts, *report.open_checks],
         "dismissed": report.dismissals,
         "kinds": report.varieties,
         "unavailable": report.unavailable,
         "refusals": report.refusals,
+        "skipped": dict(report.skipped),
         "tried": _counts(report.tried),
         "misses": _counts(report.misses),
         "overlaps": [{"kinds": list(pair), "count": count} for pair, count in sorted(report.overlaps.items())],
@@ -143,7 +159,8 @@ def junit(report: Report) -> str:
         failure = ElementTree.SubElement(case, "failure", message=printable(_first_line(str(report.finding.violation))))
         failure.text = text(report)
     elif is_error:
-        error = ElementTree.SubElement(case, "error", message=printable(_first_line(report.error or "the machine is overloaded")))
+        reason = report.error or next(iter(report.open_checks), "the machine is overloaded")
+        error = ElementTree.SubElement(case, "error", message=printable(_first_line(reason)))
         error.text = _printable_lines(report.error)
     ElementTree.SubElement(case, "system-out").text = text(report)
     return ElementTree.tostring(root, encoding="unicode", xml_declaration=True) + "\n"

@@ -29,6 +29,8 @@ class Settings:
     shrink_seconds: float = 600
     repeats: int = 5
     max_rounds: int | None = None
+    durations: Sequence[float] = ()
+    keeps_going: bool = False
 
 
 @dataclass(slots=True)
@@ -75,16 +77,46 @@ class Report:
     """pairs of varieties that were under way together"""
     refusals: dict[str, str] = field(default_factory=dict)
     """the last reason why a step was not taken or has failed, by variety"""
+    others: list[Finding] = field(default_factory=list)
+    """one for each further promise that was broken"""
+    open_checks: list[str] = field(default_factory=list)
+    """why checkers could not decide"""
+    requests: Counter[str] = field(default_factory=Counter)
+    """the calls of the check file's clients, by outcome"""
+    skipped: Counter[str] = field(default_factory=Counter)
+    """the steps that were refused or have failed, by variety"""
+    faults: int = 0
+    reaching_faults: int = 0
+    """those that have reached the application"""
+
+    @property
+    def findings(self) -> list[Finding]:
+        """All, in the order in which they were seen."""
+        return [self.finding, *self.others] if self.finding else []
+
+    def add_finding(self, finding: Finding) -> None:
+        """Add one of a new promise."""
+        if self.finding:
+            self.others.append(finding)
+        else:
+            self.finding = finding
 
     @property
     def steps(self) -> int:
         """How many steps were taken."""
         return self.tried.total()
 
+    def add_run(self, played: Sequence[Sequence[Performance]], requests: Counter[str]) -> None:
+        """Count the requests and faults of a run, once all are healed."""
+        self.requests += requests
+        self.faults += sum(each.is_fault for performances in played for each in performances)
+        self.reaching_faults += sum(each.has_reached for performances in played for each in performances)
+
     def add_round(self, performances: Sequence[Performance]) -> None:
         """Count the steps of a round."""
         self.rounds += 1
         self.refusals |= {each.step.variety: each.refusal or each.failure for each in performances if each.refusal or each.failure}
+        self.skipped.update(each.step.variety for each in performances if each.refusal or each.failure)
         taken = [each for each in performances if each.started and not each.refusal and not each.failure]
         self.tried.update((each.step.variety, each.step.target) for each in taken)
         self.misses.update((each.step.variety, each.step.target) for each in taken if each.has_missed)

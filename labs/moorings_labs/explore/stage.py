@@ -12,6 +12,8 @@ from moorings_labs.cluster import Cluster, CommandFailed
 from moorings_labs.lab import Lab
 from moorings_labs.temporary import MOORINGS
 
+from .calling import Caller
+from .check_file import CheckFile
 from .excuses import Excuses
 from .inventory import Inventory
 from .verdicts import StepRefused, Violation
@@ -35,6 +37,11 @@ class Stage:
     is_over: threading.Event = field(default_factory=threading.Event)
     """set when the trial ends: steps then heal at once"""
     numbers: Iterator[int] = field(default_factory=itertools.count)
+    checks: CheckFile = field(default_factory=CheckFile)
+    caller: Caller = field(init=False)
+
+    def __post_init__(self) -> None:
+        self.caller = Caller(self.cluster, self.lab, self.checks.histories)
 
     def moorings(self, *words: str) -> str:
         """Run an operation's command, and return its output. Raises CommandFailed, StepRefused once the trial is over, Violation."""

@@ -7,8 +7,11 @@ from dataclasses import dataclass
 
 from moorings_core.base.values.durations import flag_seconds
 from moorings_core.swaps.choice import Choice, Section
+from moorings_labs import name_grammar
 
 MAX_SECONDS = 3600
+LEADER = "leader"
+"""The `replica` that the check file names"""
 Value = str | int | float | bool
 SWAPS = {"swap-network": "network", "swap-proxy": "services", "swap-storage": "storage"}
 """The ports, by the kind that swaps them"""
@@ -23,7 +26,7 @@ class Step:
         target: What it acts on.
         at: When it begins after the start of its round, in seconds or as a text such as "500ms".
         duration: The time until it is healed, in the same form.
-        **options: Its options. For a fault, they are those of `Cluster.fault`.
+        **options: Its options. For a fault, they are those of `Cluster.fault`, and `replica="leader"` asks the check file's `@leader`.
 
     Raises:
         ValueError: A time is malformed, or outside 0 to 3,600 seconds.
@@ -54,6 +57,8 @@ class Step:
     @property
     def variety(self) -> str:
         """The step's kind, followed by the program or component that it affects, if any, as in "kill-agent"."""
+        if self.kind == "clock" and self.target and not name_grammar.parse(self.target):
+            return "clock-node"  # no application notices it
         part = self.options.get("program") or self.options.get("component")
         return f"{self.kind}-{part}" if part else self.kind
 

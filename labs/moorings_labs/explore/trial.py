@@ -4,6 +4,7 @@ import json
 import os
 import time
 import warnings
+from collections import Counter
 from collections.abc import Callable, Collection, Iterator
 from contextlib import ExitStack
 from pathlib import Path
@@ -25,8 +26,8 @@ from moorings_labs.instruments.errors import IncompleteMeasurement
 from moorings_labs.lab import find_lab
 from moorings_labs.outcomes import LabWarning
 
-from . import canaries, check_file, inventory
-from .check_file import CheckFile, Role
+from . import canaries, check_file, inventory, leaders
+from .check_file import CheckFile, Declaration, Role
 from .excuses import Effect
 from .judges import clear_text, declared, leaks, recovery, status, traffic, writes
 from .judges.judge import Judge
@@ -43,6 +44,8 @@ RECOVERY_SECONDS = 60.0
 START_SECONDS = 120.0
 POLL_SECONDS = 0.4
 HEAL_SECONDS = 120
+LATER_KINDS = {"cpu", "bit-flip"}
+"""A check file for release 0.4.0 may have steps of its own with these names, which then take their place"""
 CPU_WEIGHT = 4
 """A starting server takes nearly all of its lab's share, so beside other work the pods would get none"""
 
@@ -57,6 +60,7 @@ class Trial:
         checks: The path of a check file.
         recovery: The seconds that the lab gets to recover after healing.
         ignore: The built-in judges to turn off: "requests", "policy", "encryption", "volumes", "api", "status", "leaks" or "operations".
+            Checks of the file can be named too, with - for _.
 
     Raises:
         BadSearch: The check file or a judge's name is wrong.
@@ -71,13 +75,13 @@ class Trial:
         recovery: float = RECOVERY_SECONDS,
         ignore: Collection[str] = (),
     ) -> None:
-        require_known("judge", ignore, JUDGES)
         self._checks = load_checks(Path(checks) if checks else None)
+        require_known("judge", ignore, judges_of(self._checks))
         self._ignored = ignore
         self._recovery_seconds = recovery
         self._exits = ExitStack()
         self._judges: list[Judge] = []
-        self.stage = Stage(lab, find_lab(lab.name))
+        self.stage = Stage(lab, find_lab(lab.name), checks=self._checks)
         """The state that the steps and the judges share."""
         self.performances: list[Performance] = []
         """The execution of each step of the last round."""
@@ -89,24 +93,37 @@ class Trial:
                 warnings.simplefilter("ignore", category)
             cgroups.weigh(self.stage.lab.layout.cgroup, CPU_WEIGHT)
             self._start_canaries()
+            exits.callback(self.stage.caller.close)
+            exits.push(self._save_calls)
             for judge in self._all_judges():
                 self._judges.append(judge)
                 exits.callback(judge.stop)
             exits.callback(self._heal)
             self.stage.excuses.add(Effect.DISTURBANCE | Effect.OUTAGE, 0)
             self._settle(max(START_SECONDS, self._recovery_seconds))
-            self.stage.inventory = inventory.read(self.stage.lab)
+            self.stage.inventory = inventory.read(self.stage.lab, self._checks.leaders)
+            leaders.require(self.stage, self._recovery_seconds)
             self._exits = exits.pop_all()
         return self
 
     def __exit__(self, *failure: object) -> None:
         self._exits.close()
+        self._save_calls(*failure)
+
+    def outcomes(self) -> Counter[str]:
+        """Return how many of the clients' calls have "succeeded", have "failed", and are "unknown"."""
+        return Counter(map(str, self.stage.caller.outcomes()))
+
+    def _save_calls(self, failure: object, *details: object) -> None:
+        if failure:
+            self.stage.caller.save()
 
     def play(self, *steps: Step) -> None:
         """Play one round: take each step at its time, heal them all, and judge the lab.
 
         Raises:
             Violation: A check failed.
+            Undecided: A history's checker has run out of its time or memory.
             StepRefused: None of the steps could be taken.
             BadSearch: There is no step, a kind is unknown, or the call is outside the `with` block.
 
@@ -142,7 +159,8 @@ class Trial:
         if canaries.NAMESPACE in map(name_of, api_objects.list_of(self.stage.lab, NAMESPACES)):
             cluster.delete("namespace", canaries.NAMESPACE)
         cluster.create_namespace(canaries.NAMESPACE)
-        cluster.apply("\n---\n".join(map(json.dumps, canaries.objects(self._storage_classes()))), canaries.NAMESPACE)
+        objects = canaries.objects(self._storage_classes(), self.stage.lab.distribution.has("endpoint drain"))
+        cluster.apply("\n---\n".join(map(json.dumps, objects)), canaries.NAMESPACE)
 
     def _all_judges(self) -> Iterator[Judge]:
         """Causes come before their consequences, since the first obstacle names the finding."""
@@ -154,13 +172,19 @@ class Trial:
             optional |= {"policy": traffic.Policy, "encryption": clear_text.ClearText}
         yield from (create(stage) for name, create in optional.items() if name not in self._ignored)
         yield from (writes.Volume(stage, name) for name in self._storage_classes())
+        yield from (declared.Setup(stage, each) for each in self._checks.of(Role.SETUP))
         yield from (declared.Workload(stage, each, "requests" not in self._ignored) for each in self._checks.of(Role.WORKLOAD))
-        yield from (declared.Always(stage, each) for each in self._checks.of(Role.ALWAYS))
-        yield from (declared.Eventually(stage, each) for each in self._checks.of(Role.EVENTUALLY))
+        yield from (declared.Always(stage, each) for each in self._wanted(Role.ALWAYS))
+        yield from (declared.Eventually(stage, each) for each in self._wanted(Role.EVENTUALLY))
         costly: dict[str, Callable[[Stage], Judge]] = {"status": status.Status, "leaks": leaks.Leaks}
         yield from (create(stage) for name, create in costly.items() if name not in self._ignored)
 
+    def _wanted(self, role: Role) -> list[Declaration]:
+        """The name of a built-in judge means only that."""
+        return [each for each in self._checks.of(role) if each.kind not in self._ignored or each.kind in JUDGES]
+
     def _watch(self) -> None:
+        self.stage.caller.require_places()
         for performance in self.performances:
             if performance.verdict:
                 raise performance.verdict
@@ -230,10 +254,15 @@ def _obstacle(judge: Judge, healed: float) -> str:
         return describe(error)
 
 
+def judges_of(checks: CheckFile) -> list[str]:
+    """Return the names that can be ignored."""
+    return [*JUDGES, *(each.kind for role in (Role.ALWAYS, Role.EVENTUALLY) for each in checks.of(role))]
+
+
 def load_checks(path: Path | None) -> CheckFile:
     """Return a check file whose steps have names of their own. Raises BadSearch, UnreadableText."""
     checks = check_file.load(path)
-    if taken := checks.steps.keys() & {*kinds.KINDS, *OPERATIONS}:
+    if taken := checks.steps.keys() & {*kinds.KINDS, *OPERATIONS} - LATER_KINDS:
         raise BadSearch(f"{path}: {min(taken)} is a built-in step: give your function another name")
     return checks
 

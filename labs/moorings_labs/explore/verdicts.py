@@ -37,6 +37,13 @@ class Unwell(MooringsError):
     exit_code = 2
 
 
+class Undecided(MooringsError):
+    """A checker has run out of its time or memory, so its promise is neither kept nor broken."""
+
+    exit_code = 3
+    """That of a search without a verdict."""
+
+
 class SkippedStep(UserWarning):
     """A step of a round could not be taken, so the test may have passed by accident."""
 

@@ -1,7 +1,7 @@
 """Clock skew of a node: its server or agent is restarted with libfaketime, and commands of `moorings exec` get it, too.
 
-A time namespace shifts only the monotonic clocks (time_namespaces(7)). containerd and pods keep the machine's time: Go programs do not ask
-the C library for it. Source: libfaketime's README, sections 4b and 4c.
+A time namespace shifts only the monotonic clocks (time_namespaces(7)). containerd keeps the machine's time, since Go programs do not ask
+the C library for it, and `pod_clocks` is for pods. Source: libfaketime's README, sections 4b and 4c.
 """
 
 import json
@@ -45,7 +45,8 @@ class Clock(Kind):
     def heal(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> None:
         """Go back to the clock of an earlier fault, or the machine's."""
         for node in fault.nodes:
-            skews = [other for other in others if other.kind == fault.kind and node_processes.pid_with(other.boots.get(node, ""))]
+            alike = [other for other in others if other.kind == fault.kind and not other.pods]
+            skews = [other for other in alike if node_processes.pid_with(other.boots.get(node, ""))]
             if not skews:
                 heal(lab, node)
             elif skews[-1].number < fault.number:
@@ -68,6 +69,7 @@ def command_prefix(lab: Lab, node: str) -> list[str]:
 
 def shift(lab: Lab, node: str, seconds: int) -> None:
     """Restart a node's server and agent with a clock that is some seconds ahead, or behind."""
+    lab.distribution.require("fault clock NODE")  # libfaketime does not reach Go's clock
     library = doctor.faketime_library()
     if library is None:
         raise FaultError("libfaketime is not installed, and clock needs it: apt-get install libfaketime")

@@ -14,6 +14,7 @@ FILES = {"cni": ("cni/attachments.journal",), "csi": ("volumes/*/volumes", "volu
 
 def require(lab: Lab, node: str, component: str) -> None:
     """Raise NoSuchNode for a node without an agent, and LabError for one that is off."""
+    lab.distribution.require("fault --component")
     if not lab.plan(node).is_node:
         raise NoSuchNode(f"node {node} has no {component}: it runs no agent")
     require_running(lab, node)

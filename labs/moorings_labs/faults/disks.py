@@ -12,12 +12,11 @@ from moorings_labs.disks import filling, power, throttle, volumes
 from moorings_labs.disks.disk import Disk
 from moorings_labs.disks.watcher import Watcher
 from moorings_labs.lab import Lab
-from moorings_labs.lifecycle import lab_lifecycle
 from moorings_labs.node import node_processes
 
 from . import disk_tracers
 from .kind import Kind
-from .power import Kill
+from .power import Kill, reboot
 from .processes import FaultError
 from .records import FaultRecord
 
@@ -99,7 +98,7 @@ class FullDisk(DiskFault):
         if not disk.has_failed() and any(volumes.has_failed(disk, mount) for mount in volumes.mounted(disk)):
             say(f"a file system on the disk of {disk.node} has failed for lack of space: rebooting the node")
             power.write_out(disk)
-            _reboot(lab, disk.node)
+            reboot(lab, disk.node)
 
     def count(self, disk: Disk) -> int | None:
         """Return the failed system calls."""
@@ -120,7 +119,7 @@ class FailedDisk(DiskFault):
             return
         asyncio.run(Watcher(disk, fills=False).stop())
         if disk.has_failed():
-            _reboot(lab, disk.node)
+            reboot(lab, disk.node)
 
     def count(self, disk: Disk) -> int | None:
         """Return the failed system calls."""
@@ -151,7 +150,9 @@ class SlowDisk(DiskFault):
 
 
 class PowerCut(Kill):
-    """`kill` for tests that depend on the loss of unsynced data."""
+    """`kill` for tests that depend on the loss of unsynced data. With pods as its target, it hits their nodes."""
+
+    targets = ("node", "rack", "pods")
 
     def prepare(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> FaultRecord:
         """Refuse nodes that would lose nothing."""
@@ -177,16 +178,12 @@ def _traced_nodes(lab: Lab, fault: FaultRecord) -> list[str]:
 
 
 def _alike(fault: FaultRecord, others: Sequence[FaultRecord], disk: Disk) -> list[FaultRecord]:
-    return [other for other in others if other.kind == fault.kind and not _part(other) and _has_kept_power(other, disk.node)]
+    of_disks = [other for other in others if other.kind == fault.kind and not _part(other) and not other.pods]
+    return [other for other in of_disks if _has_kept_power(other, disk.node)]
 
 
 def _has_kept_power(fault: FaultRecord, node: str) -> bool:
     return node in fault.boots and bool(node_processes.pid_with(fault.boots[node]))
-
-
-def _reboot(lab: Lab, node: str) -> None:
-    asyncio.run(lab_lifecycle.power_off(lab, node))
-    asyncio.run(lab_lifecycle.power_on(lab, node))
 
 
 __getattr__ = names_moved_to("moorings_labs.faults.disk_tracers")

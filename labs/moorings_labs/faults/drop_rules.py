@@ -68,11 +68,12 @@ def render(fault: FaultRecord, family: str, rules: Sequence[Rule]) -> str:
 
 def _between(lab: Lab, topology: Topology, fault: FaultRecord) -> Iterator[Rule]:
     """A partition watches both sides, as NAT may hide either. A loss must draw once for each packet, at the side that sees most."""
+    members = lab.distribution.members(topology)
 
     def sight(side: _Side) -> tuple[bool, bool, bool]:
         devices = [device for device in topology.devices if device.name in side.devices]
         hidden_sites = {device.site for device in topology.devices if device.nat}
-        return bool(side.pods), any(device.site in hidden_sites for device in devices), any(device.kind == "node" for device in devices)
+        return bool(side.pods), any(device.site in hidden_sites for device in devices), any(device in members for device in devices)
 
     sides = [
         _Side(fault.devices, fault.pods, sends=True),
@@ -125,9 +126,9 @@ def addresses_of(lab: Lab, topology: Topology, devices: Sequence[str], pods: Seq
     """Return the addresses of devices and pods. A node stands for its pods, too: without a tunnel their packets bear their own."""
     addresses = {address for link in topology.links for end in link.ends if end.device in devices for address in end.ips}
     addresses |= {address for pod in pods if pod.netns and Path(pod.netns).exists() for address in pod.addresses}
-    if any(node.name in devices for node in topology.of_kind("node")):
+    if any(node.name in devices for node in lab.distribution.members(topology)):
         addresses |= {address for pod in endpoints.pods(lab) if pod.node in devices for address in pod.addresses}
-    for node in topology.of_kind("node"):
+    for node in lab.distribution.members(topology):
         if node.name in devices and node.netns and is_netns(node.netns):
             addresses |= gateway_addresses(lab, node.netns)
     return sorted(addresses)
@@ -135,7 +136,7 @@ def addresses_of(lab: Lab, topology: Topology, devices: Sequence[str], pods: Seq
 
 def gateway_addresses(lab: Lab, netns: str) -> set[str]:
     """Return the addresses from which a node's gateway connects to pods. See `moorings_cni.gateway_address`."""
-    pod_ranges = [ip_network(cidr) for cidr in lab.config.network.pod_cidrs]
+    pod_ranges = [ip_network(cidr) for cidr in lab.distribution.settings().network.pod_cidrs]
     with rtnetlink.connect(netns) as connection:
         addresses = [entry.address.ip for entry in connection.addresses() if entry.link == LOOPBACK_INDEX]
     return {str(address) for address in addresses if any(address in network for network in pod_ranges)}

@@ -53,7 +53,8 @@ class Drop(NetworkKind):
 
 def _scope(fault: FaultRecord) -> tuple[object, ...]:
     options = fault.options
-    return fault.kind, fault.target, fault.namespace, options.peer, options.one_way, options.component, options.port, options.domain
+    target = (fault.target, fault.namespace, options.replica, options.share, options.clients)
+    return fault.kind, target, options.peer, options.one_way, options.component, options.port, options.domain
 
 
 def _wires(lab: Lab, fault: FaultRecord) -> list[Wire]:

@@ -9,16 +9,22 @@ from moorings_labs.host import cgroups
 from moorings_labs.lab import Lab
 from moorings_labs.node import node_processes
 
-from . import processes
+from . import containers, processes
 from .kind import Kind
 from .records import FaultRecord
 
 
 class Freeze(Kind):
-    """Stops all processes of nodes or pods."""
+    """Stops all processes of nodes, pods or containers. Notes: the name of each container, by its cgroup."""
 
     unit = "processes"
     targets = ("node", "rack", "pods")
+
+    def prepare(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> FaultRecord:
+        """Find the containers."""
+        if not fault.options.container:
+            return fault
+        return replace(fault, notes={container.cgroup: container.name for container in containers.running(lab, fault)})
 
     def apply(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> int:
         """Return the number of frozen processes."""
@@ -58,11 +64,14 @@ class FreezeProgram(Kind):
 
     def heal(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> None:
         """Resume those that no other fault has stopped."""
-        for pid in _pids(fault).difference(*(_pids(other) for other in others if other.kind == fault.kind)):
+        held = [_pids(other) for other in others if other.kind == fault.kind and other.options.program]
+        for pid in _pids(fault).difference(*held):
             node_processes.send(pid, signal.SIGCONT)
 
 
 def _groups(fault: FaultRecord) -> set[str]:
+    if fault.options.container:
+        return set(fault.notes)
     return {*fault.nodes, *(pod.cgroup for pod in fault.pods)}
 
 

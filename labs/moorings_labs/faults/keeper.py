@@ -19,7 +19,7 @@ from moorings_labs.lifecycle.locks import faults_locked
 from moorings_labs.node import node_processes
 
 from . import flapping, injection, keeper_process, kinds, records, targets
-from .records import Pod
+from .records import FaultRecord, Pod
 
 POLL_SECONDS = 0.1
 ROUND_SECONDS = 1.0
@@ -67,11 +67,26 @@ def _follow_selectors(lab: Lab) -> None:
         time.sleep(ROUND_SECONDS / 2)
         with suppress(MooringsError, OSError), api_snapshot.taken():  # `run` meets and reports the same
             for fault in records.active(lab):
-                if kinds.of(fault).is_network and (fault.pods or fault.peer_pods):
+                kind = kinds.of(fault)
+                if (kind.is_network or kind.follows_pods) and (fault.pods or fault.peer_pods):
                     lab = find_lab(lab.state.name)
-                    pods = _select(lab, fault.target, fault.namespace) if fault.pods else ()
-                    peers = _select(lab, fault.options.peer, fault.namespace) if fault.peer_pods else ()
-                    _add_pods(lab, fault.id, pods, peers)
+                    _add_pods(lab, fault.id, *_sides_now(lab, fault))
+
+
+def _sides_now(lab: Lab, fault: FaultRecord) -> tuple[tuple[Pod, ...], tuple[Pod, ...]]:
+    """Return the pods and the peers. In a split of replicas, a new one joins those that were not singled out."""
+    options = fault.options
+    running = _select(lab, fault.target, fault.namespace) if fault.pods else ()
+    follows_names = (options.replica or options.share) and options.share != "all"
+    pods = targets.namesakes(lab, fault.pods) if follows_names else running
+    if not options.share or options.peer != fault.target:
+        return pods, _select(lab, options.peer, fault.namespace) if fault.peer_pods else ()
+    peers = targets.namesakes(lab, fault.peer_pods)
+    known = {pod.name for pod in (*fault.pods, *fault.peer_pods)}
+    newcomers = tuple(pod for pod in running if pod.name not in known and options.share != "bridge")
+    if options.share != "all" and (options.share == "others") != (options.clients == "chosen"):
+        return (*pods, *newcomers), peers
+    return pods, (*peers, *newcomers)
 
 
 def _select(lab: Lab, text: str, namespace: str) -> tuple[Pod, ...]:

@@ -80,11 +80,20 @@ def _filter(text: str) -> str:
     return text
 
 
+def _offset(text: str) -> str:
+    return str(int(text))  # as a text, since 0 is not the default
+
+
 _PID = Number(1, is_whole=True)
 _PERIOD = Number(0.1, 86400, "s")
 _SKEW = Number(-MAX_SKEW_SECONDS, MAX_SKEW_SECONDS, "s", is_whole=True)
 _ANSWERS = Choice(("servfail", "nxdomain", "refused", "timeout"))
-_PROGRAMS = Choice(("server", "agent", "containerd", "ceph-mon", "ceph-osd", "ceph-mds"))
+_OF_UPSTREAM = ("etcd", "apiserver", "controller-manager", "scheduler", "controller", "kubelet")
+_PROGRAMS = Choice(("server", "agent", "containerd", "ceph-mon", "ceph-osd", "ceph-mds", *_OF_UPSTREAM))
+_SHARES = Choice(("one", "minority", "majority", "all", "others", "bridge"))
+_CLIENTS = Choice(("both", "chosen", "others"))
+_DRIFT = Number(-99, 1000, "%")
+_SHARE_HELP = "affect this share of the target's pods, beginning with --replica; on the network, between them and the rest"
 _PEER_HELP = "affect only traffic with this target or address range; default: all traffic, including this machine's"
 
 
@@ -112,7 +121,14 @@ class FaultOptions(TypedDict, total=False):
     milliseconds: Annotated[int, Option(Number(1, 60_000, is_whole=True), "the delay per disk request or sync", default=50)]
     seconds: Annotated[int | str, Option(_SKEW, "the offset in seconds; a negative value sets the clock back", default=90)]
     system: Annotated[bool, Option(bool, "also limit the memory of the agent and containerd", default=False)]
-    file: Annotated[str, Option(str, "the file's path, relative to the node's directory", is_required=True)]
+    file: Annotated[str, Option(str, "the file's path: in the container, with wildcards, or below the node's directory", is_required=True)]
+    replica: Annotated[int | str, Option(_filter, "affect only this pod of the target: its number from 0, its name or its address")]
+    share: Annotated[str, Option(_SHARES, _SHARE_HELP)]
+    clients: Annotated[str, Option(_CLIENTS, "with --share: the side that other pods and hosts still reach; default: both")]
+    container: Annotated[str, Option(_filter, "affect only this container of the pods; default: all")]
+    volume: Annotated[str, Option(_filter, "for pods: where the volume is mounted; default: their only one", metavar="PATH")]
+    drift: Annotated[float | str, Option(_DRIFT, "for pods: the percentage by which the clock also runs fast, or slow if negative")]
+    offset: Annotated[int, Option(_offset, "for pods: the byte, counted from the end if negative; default: the middle", metavar="INTEGER")]
     dry_run: bool
 
 
@@ -140,7 +156,10 @@ def _component(*names: str, is_required: bool = False) -> Option:
     return replace(declared("component"), parser=Choice(names, {"services": "proxy"}), is_required=is_required)
 
 
-_TRAFFIC = ("peer", "port", "one_way", "every")
+_REPLICAS = ("replica", "share")
+_CONTAINERS = (*_REPLICAS, "container")
+_VOLUMES = (*_REPLICAS, "volume")
+_TRAFFIC = ("peer", "port", "one_way", "every", *_REPLICAS, "clients")
 OPTIONS_BY_KIND = {
     "partition": _options(*_TRAFFIC, component=_component("cni", "csi", "dns")),
     "reject": _options(*_TRAFFIC),
@@ -155,23 +174,25 @@ OPTIONS_BY_KIND = {
         percent=_percent(20, "packets to hold back in each direction"),
         delay=replace(declared("delay"), default="20ms", help="how long they are held back"),
     ),
-    "dns": _options("domain", "answer", "every", percent=_percent(100, "responses to affect")),
+    "dns": _options("domain", "answer", "every", *_REPLICAS, percent=_percent(100, "responses to affect")),
     "black-hole": _options(*_TRAFFIC, "mtu"),
-    "mtu": _options("mtu", "every"),
+    "mtu": _options("mtu", "every", *_REPLICAS),
     "link-down": _options("every"),
-    "kill": _options("program"),
-    "freeze": _options("program"),
-    "memory": _options("system"),
-    "clock": _options("seconds"),
-    "power-cut": _options(),
-    "disk-full": _options("program", component=_component("cni", "csi")),
-    "io-error": _options("program", component=_component("cni", "csi")),
-    "slow-disk": _options("program", "milliseconds", component=_component("cni", "csi")),
+    "kill": _options("program", *_CONTAINERS),
+    "freeze": _options("program", *_CONTAINERS),
+    "memory": _options("system", *_REPLICAS),
+    "cpu": _options(*_CONTAINERS, percent=replace(_percent(5, "one core that each container gets"), parser=Number(1, 100, "%"))),
+    "clock": _options("seconds", "drift", "every", *_CONTAINERS),
+    "power-cut": _options(*_REPLICAS),
+    "disk-full": _options("program", *_VOLUMES, component=_component("cni", "csi")),
+    "io-error": _options("program", *_VOLUMES, component=_component("cni", "csi")),
+    "slow-disk": _options("program", "milliseconds", *_VOLUMES, component=_component("cni", "csi")),
     "preempt": _options(),
     "zone-down": _options(),
     "quota": _options(),
     "deny": _options(),
     "throttle": _options(percent=replace(_percent(50, "API calls to refuse"), parser=Number(1, 100, "%", is_whole=True))),
-    "truncate": _options("file", program=replace(declared("program"), is_required=True, help="the program that owns the file")),
+    "truncate": _options("file", "offset", *_CONTAINERS, program=replace(declared("program"), help="for a node: the file's program")),
+    "bit-flip": _options("file", "offset", *_CONTAINERS),
     "flush": _options(component=_component("cni", "csi", "proxy", is_required=True)),
 }

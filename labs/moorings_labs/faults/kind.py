@@ -22,6 +22,8 @@ class Kind(ABC):
     targets: tuple[TargetType, ...] = ("node", "rack")
     is_network = False
     """whether it acts on links. Then it outlasts the power of a rack's nodes, and `maintain` gets the pods that match now"""
+    follows_pods = False
+    """whether `maintain` gets them although it is no fault of the network"""
     needs_power = True
     """whether its nodes have to run; it ends with their power"""
 

@@ -1,6 +1,24 @@
 """The table of the kinds of faults."""
 
-from . import carrier, clocks, cloud, components, disks, drops, freezing, impairments, memory, power, shaping, strikes, unix_sockets
+from . import (
+    carrier,
+    clocks,
+    cloud,
+    components,
+    disks,
+    drops,
+    file_damage,
+    freezing,
+    impairments,
+    memory,
+    pod_clocks,
+    pod_volumes,
+    power,
+    shaping,
+    starvation,
+    strikes,
+    unix_sockets,
+)
 from .kind import Kind
 from .records import FaultRecord
 
@@ -16,6 +34,8 @@ KINDS: dict[str, Kind] = {
     "freeze": freezing.Freeze(),
     "clock": clocks.Clock(),
     "memory": memory.Memory(),
+    "cpu": starvation.Starvation(),
+    "bit-flip": file_damage.FileDamage(),
     "truncate": strikes.Truncate(),
     "flush": strikes.Flush(),
     **disks.KINDS,
@@ -32,6 +52,12 @@ def of(fault: FaultRecord) -> Kind:
             return strikes.KillProgram()
         case "kill" if fault.target_type == "pods":
             return strikes.KillPods()
+        case "clock" if fault.target_type == "pods":
+            return pod_clocks.PodClock()
+        case "truncate" if fault.target_type == "pods":
+            return file_damage.FileDamage()
+        case kind if kind in pod_volumes.KINDS and fault.target_type == "pods":
+            return pod_volumes.KINDS[kind]
         case "freeze" if fault.options.program:
             return freezing.FreezeProgram()
         case "partition" if fault.options.component in components.SOCKETS:

@@ -75,9 +75,9 @@ def doubt(fault: FaultRecord) -> str:
 
 def caveat(lab: Lab, fault: FaultRecord) -> str:
     """Return what may surprise the user of a new fault, or ""."""
-    if fault.kind == "clock":
-        return "pods and containerd keep the machine's clock"
-    timing = lab.config.timing
+    if fault.kind == "clock" and not fault.pods:
+        return "pods and containerd keep the machine's clock; name pods as the target to shift theirs"
+    timing = lab.distribution.settings().timing
     patience = timing.node_grace + timing.eviction_toleration
     usual = Timing().node_grace + Timing().eviction_toleration
     if patience < usual and any(power.keeps_from_server(lab, fault, node) for node, _ in lab.state.nodes):

@@ -4,15 +4,17 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
+from moorings_core.ports.objects import spec_of
+from moorings_labs import endpoints, name_grammar
 from moorings_labs.access import api_snapshot
 from moorings_labs.endpoints import BadEndpoint
 from moorings_labs.lab import Lab
 from moorings_labs.node import node_processes
 
-from . import cloud, components, kinds, narrowing, processes, targets
+from . import cloud, components, containers, kinds, narrowing, processes, quorums, targets
 from .keywords import OPTIONS_BY_KIND, Option, flag
 from .processes import FaultError
-from .records import FaultRecord, Options
+from .records import POD_OPTIONS, FaultRecord, Options
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,6 +45,10 @@ def build_request(kind: str, target: str, given: Mapping[str, object]) -> Reques
     for other in ("peer", "one_way", "program", "port", "every"):
         if values.get("component") and values.get(other):
             raise FaultError(f"give --component or {flag(other)}, not both")
+    if values.get("clients") and (not values.get("share") or values.get("peer")):
+        raise FaultError("--clients needs --share, and does not go with --peer")
+    if kind == "truncate" and not values.get("program") and not values["file"].startswith("/"):
+        raise FaultError("Missing option '--program'. For a file in pods, begin its path with /")
     namespace = values.pop("namespace")
     duration = values.pop("duration", 0)
     owner = values.pop("owner", 0)
@@ -83,6 +89,13 @@ def plan(lab: Lab, request: Request) -> FaultRecord:
     _check_target(lab, fault)
     if request.options.peer:
         fault = _with_peer(lab, fault)
+    if request.options.replica or request.options.share:
+        fault = _with_share(lab, fault)
+    if request.options.container:
+        containers.require(lab, fault)
+    if request.kind == "power-cut" and fault.pods:
+        nodes = tuple(sorted({pod.node for pod in fault.pods}))
+        fault = replace(fault, nodes=nodes, devices=nodes)
     return replace(fault, ports=narrowing.ports_of(lab, fault), unit=kinds.of(fault).unit, boots=_boots(lab, fault))
 
 
@@ -90,6 +103,13 @@ def _check_target(lab: Lab, fault: FaultRecord) -> None:
     kind = kinds.of(fault)
     options = fault.options
     allowed = ("node",) if options.component else kind.targets
+    if options.program:
+        allowed = tuple(each for each in allowed if each != "pods") or ("node",)
+    for_pods = (*POD_OPTIONS, "every") if fault.kind == "clock" else POD_OPTIONS
+    if fault.target_type != "pods" and (name := next((name for name in for_pods if getattr(options, name)), "")):
+        raise FaultError(f"{flag(name)} is for pods, such as sts/db, and {fault.target} is a {fault.target_type}")
+    if fault.kind == "truncate" and fault.target_type == "node" and not options.program:
+        raise FaultError("Missing option '--program'.")
     if fault.target_type not in allowed:
         subject = f"{fault.kind}{' --component' if options.component else ' --program' if options.program else ''}"
         raise FaultError(f"{subject} can't hit the {fault.target_type} {fault.target}; its targets are: {', '.join(allowed)}")
@@ -119,6 +139,35 @@ def _with_peer(lab: Lab, fault: FaultRecord) -> FaultRecord:
     if peer.type == "node":
         processes.require_running(lab, fault.options.peer)
     return replace(fault, peer_devices=peer.devices, peer_pods=peer.pods)
+
+
+def _with_share(lab: Lab, fault: FaultRecord) -> FaultRecord:
+    options = fault.options
+    sides = quorums.split(fault.pods, _replica(lab, fault), options.share)
+    if not options.share or options.peer not in ("", fault.target) or "peer" not in OPTIONS_BY_KIND[fault.kind]:
+        if options.share == "bridge":
+            raise FaultError("--share bridge is for faults of the network between the target's own pods")
+        return replace(fault, pods=sides.chosen)
+    if not sides.others or (len(fault.pods) == 1 and options.clients != "others"):
+        raise FaultError(f"--share {options.share} leaves no other side, as {fault.target} has {len(fault.pods)} running pods")
+    fault = replace(fault, options=replace(options, peer=fault.target))
+    if options.clients in ("", "both") or (options.clients, options.share) == ("chosen", "all"):
+        return replace(fault, pods=sides.chosen, peer_pods=sides.others)
+    cut_off, reached = (sides.others, sides.chosen) if options.clients == "chosen" else (sides.chosen, sides.others)
+    replicas = {pod.uid for pod in fault.pods}
+    clients = [pod for pod in targets.all_pods(lab) if pod.port and pod.uid not in replicas]
+    hosts = tuple(host.name for host in lab.topology.of_kind("host"))
+    return replace(fault, pods=cut_off, peer_pods=(*reached, *clients), peer_devices=hosts)
+
+
+def _replica(lab: Lab, fault: FaultRecord) -> str:
+    """In a StatefulSet a number means the same pod, whichever others are down."""
+    replica = fault.options.replica
+    reference = name_grammar.parse(fault.target, fault.namespace)
+    if not (replica.isdecimal() and reference and reference.kind == "sts"):
+        return replica
+    ordinals = spec_of(endpoints.object_of(lab, reference)).get("ordinals", {})
+    return f"{reference.name}-{ordinals.get('start', 0) + int(replica)}"
 
 
 def _boots(lab: Lab, fault: FaultRecord) -> dict[str, str]:

@@ -51,6 +51,12 @@ class Kill(Kind):
                 asyncio.run(lab_lifecycle.wait_until_started(lab, node, timeout))
 
 
+def reboot(lab: Lab, node: str) -> None:
+    """Power a node off and on, without waiting for it."""
+    asyncio.run(lab_lifecycle.power_off(lab, node))
+    asyncio.run(lab_lifecycle.power_on(lab, node))
+
+
 def keeps_from_server(lab: Lab, fault: FaultRecord, node: str) -> bool:
     """Whether a fault stops a node or the server, or cuts a link of either."""
     if fault.options.component or fault.ports or not (fault.kind in ("partition", "reject", "link-down", "freeze") or _is_power_off(fault)):

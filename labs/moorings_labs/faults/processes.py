@@ -29,7 +29,7 @@ class FaultError(LabError):
 def programs(lab: Lab, node: str) -> list[str]:
     """Return the names of a node's programs. Raises NoSuchNode."""
     plan = lab.plan(node)
-    return ["server"] * plan.is_server + ["agent", "containerd"] * plan.is_node + list(plan.ceph_daemons)
+    return [*lab.distribution.programs(plan), *plan.ceph_daemons]
 
 
 def require_running(lab: Lab, node: str) -> None:
@@ -41,7 +41,7 @@ def require_running(lab: Lab, node: str) -> None:
 def process_of(lab: Lab, node: str, program: str) -> int:
     """Return the machine's id of a program; one that is being restarted is waited for. Raises NoSuchNode, LabError, LabTimeout."""
     if program not in programs(lab, node):
-        raise NoSuchNode(f"node {node} has no {program}; it has {', '.join(programs(lab, node))}")
+        raise NoSuchNode(f"node {node} has no {program}; it has {', '.join(programs(lab, node)) or 'no program of a cluster'}")
     require_running(lab, node)
     return wait_until(lambda: node_processes.program_of(lab.layout, node, program), f"{program} does not run on {node}")
 

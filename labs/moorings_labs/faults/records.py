@@ -15,6 +15,8 @@ MAX_ENDED = 1000
 LATER_FIELDS = ("peer_ranges", "ports", "application_hits", "is_paused", "next_switch", "slot")
 LATER_OPTIONS = ("port", "every", "domain", "answer")
 """Release 0.3.0 refuses a record with these, so a file has them among its notes"""
+POD_OPTIONS = ("replica", "share", "clients", "container", "volume", "drift", "offset")
+"""Release 0.4.0 refuses these among the later options, so they have a note of their own"""
 TargetType = Literal["node", "router", "switch", "rack", "link", "pods", "cloud"]
 Phase = Literal["injecting", "active", "healing", "ended"]
 
@@ -40,6 +42,13 @@ class Options:
     every: float = 0
     domain: str = ""
     answer: str = ""
+    replica: str = ""
+    share: str = ""
+    clients: str = ""
+    container: str = ""
+    volume: str = ""
+    drift: float = 0
+    offset: str = ""
 
     @property
     def is_narrow(self) -> bool:
@@ -178,6 +187,9 @@ def _encode(fault: FaultRecord) -> bytes:
     fields = asdict(fault)
     fields["notes"]["later_fields"] = {name: fields.pop(name) for name in LATER_FIELDS}
     fields["notes"]["later_options"] = {name: fields["options"].pop(name) for name in LATER_OPTIONS}
+    pod_options = {name: fields["options"].pop(name) for name in POD_OPTIONS}
+    if any(pod_options.values()):
+        fields["notes"]["pod_options"] = pod_options
     return json.dumps(fields).encode()
 
 
@@ -187,7 +199,7 @@ def _read(files: Iterable[Path]) -> list[FaultRecord]:
         try:
             fields = json.loads(file.read_bytes())
             fields |= fields["notes"].pop("later_fields", {})
-            fields["options"] |= fields["notes"].pop("later_options", {})
+            fields["options"] |= fields["notes"].pop("later_options", {}) | fields["notes"].pop("pod_options", {})
             fields |= {name: tuple(value) for name, value in fields.items() if isinstance(value, list)}
             for name in ("pods", "peer_pods"):
                 fields[name] = tuple(Pod(**pod | {"addresses": tuple(pod["addresses"])}) for pod in fields[name])

@@ -77,7 +77,7 @@ def _of_pods(lab: Lab, fault: FaultRecord) -> Iterator[Rule]:
         directions = tuple(not is_leaving for is_leaving in _directions(fault))
     everywhere = _pod_addresses(pods)
     is_outside = others is not None and _has_outside_party(lab, topology, fault, everywhere)
-    for node in topology.of_kind("node"):
+    for node in lab.distribution.members(topology):
         if not (node.netns and is_netns(node.netns)):
             continue
         local = _pod_addresses([pod for pod in pods if pod.node == node.name])
@@ -95,9 +95,9 @@ def _of_pods(lab: Lab, fault: FaultRecord) -> Iterator[Rule]:
 
 
 def _has_outside_party(lab: Lab, topology: Topology, fault: FaultRecord, pod_addresses: Collection[str]) -> bool:
-    nodes = {node.name for node in topology.of_kind("node")}
+    nodes = {node.name for node in lab.distribution.members(topology)}
     if fault.peer_ranges:
-        pod_ranges = [ip_network(cidr) for cidr in lab.config.network.pod_cidrs]
+        pod_ranges = [ip_network(cidr) for cidr in lab.distribution.settings().network.pod_cidrs]
         has_pods = any(ip_network(peer).overlaps(cidr) for peer in fault.peer_ranges for cidr in pod_ranges)
         return not has_pods and not _contain(fault.peer_ranges, [*pod_addresses, *(lab.addresses[node] for node in nodes)])
     devices = (*fault.devices, *fault.peer_devices)
@@ -144,7 +144,7 @@ def _peer_addresses(lab: Lab, topology: Topology, fault: FaultRecord) -> set[str
 def _device_addresses(lab: Lab, topology: Topology, devices: Sequence[str]) -> set[str]:
     """A node reaches the pods of other nodes from the address of its tunnel."""
     addresses = set(drop_rules.addresses_of(lab, topology, devices))
-    for node in topology.of_kind("node"):
+    for node in lab.distribution.members(topology):
         if node.name in devices and node.netns and is_netns(node.netns):
             tunnels = {link.index for link in _tunnels(node.netns)}
             with rtnetlink.connect(node.netns) as connection:

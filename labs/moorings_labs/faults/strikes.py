@@ -3,13 +3,12 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from moorings_labs.host import cgroups
 from moorings_labs.lab import Lab
-from moorings_labs.node import node_processes, sandboxes
+from moorings_labs.node import node_processes
 
-from . import flushing, processes
+from . import containers, flushing, processes
 from .kind import Kind
-from .records import FaultRecord, Pod
+from .records import FaultRecord
 
 
 class Strike(Kind):
@@ -55,8 +54,7 @@ class KillPods(Strike):
 
     def apply(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> int:
         """Return the number of killed processes."""
-        pauses = {sandbox.pid for node in {pod.node for pod in fault.pods} for sandbox in sandboxes.running(lab.layout, node)}
-        pids = {pid for pod in fault.pods for pid in _processes_of(lab, pod)} - pauses
+        pids = {pid for container in containers.running(lab, fault) for pid in container.pids}
         for pid in pids:
             node_processes.send(pid)
         return len(pids)
@@ -87,7 +85,3 @@ class Flush(Strike):
     def apply(self, lab: Lab, fault: FaultRecord, others: Sequence[FaultRecord]) -> int:
         """Return how many there were."""
         return flushing.flush(lab, fault.target, fault.options.component)
-
-
-def _processes_of(lab: Lab, pod: Pod) -> list[int]:
-    return cgroups.members(lab.layout.cgroup, pod.cgroup) if pod.cgroup else sandboxes.pod_processes(lab.layout, pod.node, pod.uid)

@@ -90,7 +90,7 @@ def _background(lab: Lab, fault: FaultRecord, netns: str, family: str) -> Sequen
         return list(rule_text.probes(drop_rules.gateway_addresses(lab, netns))) if has_probes else ()
     if fault.ports or not devices.isdisjoint(lab.servers):
         return ()
-    ports = ", ".join(map(str, {*CONTROL_PORTS.values(), lab.config.server.port}))
+    ports = ", ".join(map(str, {*CONTROL_PORTS.values(), lab.distribution.settings().server.port}))
     return [f"meta l4proto {{ tcp, udp }} th {field} {{ {ports} }}" for field in ("sport", "dport")]
 
 
@@ -100,7 +100,7 @@ def _existing(lab: Lab, fault: FaultRecord) -> Iterator[tuple[str, str]]:
     own_wires = [*wires.of(topology, fault), *wires.around(topology, fault.peer_devices, fault.peer_pods)]
     places = {wire.outer.netns for wire in own_wires} | {wire.inner.netns for wire in own_wires if wire.inner_device or fault.kind == "dns"}
     if fault.options.peer and bool(fault.pods) != bool(fault.peer_pods):
-        places |= {node.netns for node in topology.of_kind("node") if node.netns}
+        places |= {node.netns for node in lab.distribution.members(topology) if node.netns}
     names = {device.name for device in topology.devices}
     if fault.phase == "healing" and (fault.target_type == "link" or not names.issuperset((*fault.devices, *fault.peer_devices))):
         places |= {device.netns for device in topology.devices if device.netns and device.kind != "node"}

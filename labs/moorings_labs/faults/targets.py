@@ -65,12 +65,28 @@ def resolve(lab: Lab, text: str, namespace: str) -> Target:
 
 def select(lab: Lab, text: str, namespace: str) -> tuple[Pod, ...]:
     """Return the running pods that a text names, at least one. Raises LabError."""
-    pods = []
-    for endpoint in endpoints.resolve_all(lab, text, namespace):
-        with suppress(FileNotFoundError, ProcessLookupError):  # it has just ended
-            pods.append(_pod(lab, endpoint))
+    pods = _pods(lab, endpoints.resolve_all(lab, text, namespace))
     if not pods:
         raise endpoints.NoSuchEndpoint(f"the pods of {text!r} have just ended")
+    return pods
+
+
+def all_pods(lab: Lab) -> tuple[Pod, ...]:
+    """Return the lab's running pods."""
+    return _pods(lab, endpoints.pods(lab))
+
+
+def namesakes(lab: Lab, known: Iterable[Pod]) -> tuple[Pod, ...]:
+    """Return the running pods with the names of some pods: they themselves, and their successors in a StatefulSet."""
+    names = {pod.name for pod in known}
+    return _pods(lab, [each for each in endpoints.pods(lab) if f"{each.namespace}/{each.name}" in names])
+
+
+def _pods(lab: Lab, running: Iterable[endpoints.Endpoint]) -> tuple[Pod, ...]:
+    pods = []
+    for endpoint in running:
+        with suppress(FileNotFoundError, ProcessLookupError):  # it has just ended
+            pods.append(_pod(lab, endpoint))
     return tuple(pods)
 
 

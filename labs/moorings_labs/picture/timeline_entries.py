@@ -1,16 +1,17 @@
 """What happened in a lab, from its faults, journal, objects and logs."""
 
 import re
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
+from itertools import groupby
 from pathlib import Path
 
 from moorings_core.client.resources import EVENTS, PODS
 from moorings_core.swaps.backend_swap import Phase, phase_of, status_of
-from moorings_labs import journal
+from moorings_labs import call_log, journal
 from moorings_labs.faults.records import FaultRecord
 
 from .scene import Scene, Tone, display_name, swap_title
@@ -18,6 +19,9 @@ from .scene import Scene, Tone, display_name, swap_title
 LOG_PROBLEM = re.compile(r"(?P<time>\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}) (?P<level>WARNING|ERROR|CRITICAL) \S+ (?P<text>.*)")
 """The format of `moorings_core.base.log`, in local time"""
 MAX_LOG_LINES = 200
+CALLS = "calls"
+CULPRITS = "broken promise"
+CALL_TONES = {"succeeded": Tone.GOOD, "failed": Tone.MUTED, "unknown": Tone.BUSY}
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +49,25 @@ def of_journal(lines: Iterable[journal.Entry]) -> Iterator[Entry]:
     """Yield what loads, captures and power switches have noted."""
     for line in lines:
         yield Entry(line.time, line.source, "", line.text, Tone.BAD if line.is_failure else Tone.INFO)
+
+
+def of_calls(lines: Iterable[call_log.Line]) -> Iterator[Entry]:
+    """Yield a span for each series of a client's calls that ended alike, and again for those that break a promise."""
+    by_client = defaultdict(list)
+    for line in lines:
+        by_client[line.client].append(line)
+    for client, own in by_client.items():
+        own.sort(key=lambda line: line.started)
+        for (outcome, anomaly), group in groupby(own, lambda line: (line.outcome, line.anomaly)):
+            series = list(group)
+            first = series[0]
+            last = series[-1]
+            calls = f"{len(series):,} calls, {first.call} to {last.call}" if len(series) > 1 else first.call
+            text = ": ".join(filter(None, (calls, outcome, anomaly, first.error)))
+            if client:
+                yield Entry(first.started, CALLS, client, text, Tone.BAD if anomaly else CALL_TONES[outcome], last.ended)
+            if anomaly:
+                yield Entry(first.started, CULPRITS, f"{first.history} {client}", text, Tone.BAD, last.ended)
 
 
 def of_objects(scene: Scene, now: float) -> Iterator[Entry]:

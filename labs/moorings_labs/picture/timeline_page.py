@@ -13,7 +13,7 @@ from . import drawing, load_plots
 from .load_plots import TimeAxis
 from .markup import legend, page, row, shorten, table, tag
 from .scene import Scene, Tone
-from .timeline_entries import Entry
+from .timeline_entries import CALLS, CULPRITS, Entry
 
 MAX_PER_SOURCE = 500
 MAX_TEXT = 1000
@@ -23,14 +23,14 @@ LEFT = 150
 WIDTH = 1170
 LANE_HEIGHT = 22
 MAX_PLOTS = 6
-ABOVE_PLOTS = ("test", "fault", "swap", "power")
+ABOVE_PLOTS = ("test", "fault", "swap", "power", CALLS, CULPRITS)
 """The sources whose lanes can explain a plot"""
 LEGEND = (
     ("■ fault or failure", Tone.BAD),
-    ("■ warning", Tone.BUSY),
+    ("■ warning or unknown outcome", Tone.BUSY),
     ("■ answered or healed", Tone.GOOD),
     ("■ latency or action", Tone.INFO),
-    ("■ normal event", Tone.MUTED),
+    ("■ normal event or failed call", Tone.MUTED),
 )
 
 
@@ -108,11 +108,12 @@ def _failure_section(failure: Failure) -> Element:
 
 
 def _lanes(entries: Sequence[Entry]) -> dict[str, list[int]]:
-    """Return the numbers of the entries in each lane. Faults overlap, so each has its own unless there are many."""
-    has_few_faults = len({entry.subject for entry in entries if entry.source == "fault"}) <= MAX_FAULT_LANES
+    """Return the numbers of the entries in each lane. Faults and clients overlap, so each has its own unless there are many."""
+    subjects = {source: {entry.subject for entry in entries if entry.source == source} for source in ("fault", CALLS)}
+    spread = {source for source, names in subjects.items() if len(names) <= MAX_FAULT_LANES}
     lanes = defaultdict(list)
     for number, entry in enumerate(entries):
-        lanes[entry.subject if entry.source == "fault" and has_few_faults else entry.source].append(number)
+        lanes[entry.subject if entry.source in spread else entry.source].append(number)
     return lanes
 
 

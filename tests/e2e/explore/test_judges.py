@@ -94,8 +94,8 @@ def test_what_a_fault_explains_passes(lab):
     with Trial(lab) as trial:
         replica = Step("freeze", "moorings-explore/deploy/replicas", replica=1, at=1, duration=1)
         trial.play(Step("partition", "node-1", duration=5), Step("kill", "node-2", program="agent", at=1), replica)
-        targets = [fault.target for fault in records.history(find_lab(lab.name)) if fault.target_type == "pods"]
-        assert targets == [str(endpoints.resolve_all(find_lab(lab.name), replica.target)[1])]
+        pods = [pod.name for fault in records.history(find_lab(lab.name)) for pod in fault.pods]
+        assert pods == [f"moorings-explore/{endpoints.resolve_all(find_lab(lab.name), replica.target)[1].name}"]
         with pytest.raises(StepRefused, match="deploy/absent"):
             trial.play(Step("partition", "deploy/absent", duration=1))
         with pytest.warns(SkippedStep, match="deploy/absent"):
@@ -104,3 +104,31 @@ def test_what_a_fault_explains_passes(lab):
         assert [each.has_missed for each in trial.performances] == [True, False]
         with pytest.raises(BadSearch, match="did you mean partition"):
             trial.play(Step("partiton", "node-1"))
+
+
+@pytest.mark.parametrize(
+    ("body", "message"),
+    [
+        ("@leader('deploy/group')\ndef first(lab): return 'host', 6379", r"has to return a pod's name.*not \('host', 6379\)"),
+        ("@leader('deploy/group')\ndef first(lab): return 'stranger'", "no such pod of the target runs"),
+        ("@leader('sts/absent')\ndef first(lab): ...", "names no workload of the lab, which has deploy/group"),
+        ("@workload(inside='clinet')\ndef ask(lab): ...", 'inside="clinet": .* has no node, host, router or running pod'),
+    ],
+    ids=["tuple", "stranger", "workload", "inside"],
+)
+def test_a_check_file_that_would_test_nothing_is_refused(lab, tmp_path, body, message):
+    lab.kubectl("create", "deployment", "group", "--image=moorings.dev/busybox:1", check=False)
+    lab.wait_ready("deploy/group")
+    (tmp_path / "checks.py").write_text(f"from moorings_labs.explore import leader, workload\n{body}")
+    with pytest.raises(BadSearch, match=message), Trial(lab, tmp_path / "checks.py"):
+        pass
+
+
+@pytest.mark.parametrize(("keywords", "is_certain"), [("", True), ("timing=True", False)])
+@pytest.mark.parametrize("decorator", ["always(every=0.1, ", "eventually(within=0, "])
+def test_a_failed_assertion_is_certain_unless_it_depends_on_timing(lab, tmp_path, decorator, keywords, is_certain):
+    checks = "from moorings_labs.explore import always, eventually, step\nlosses = []\n@step\ndef lose(lab): losses.append(1)\n"
+    (tmp_path / "checks.py").write_text(f"{checks}@{decorator}{keywords})\ndef nothing_is_lost(lab): assert not losses")
+    with Trial(lab, tmp_path / "checks.py") as trial, pytest.raises(Violation, match="nothing is lost") as caught:
+        trial.play(Step("lose"))
+    assert caught.value.is_certain == is_certain

@@ -12,6 +12,7 @@ from moorings_labs.cluster import run
 
 EXAMPLES = sorted(file.parent.name for file in Path(__file__).parents[3].glob("labs/examples/*/cluster.yaml"))
 EXAMPLES.remove("my-app")  # it needs its images: see e2e/install/test_my_app.py
+EXAMPLES.remove("redis-sentinel")  # it has a search instead of a test: see tests/explore_real
 SECONDS = 600
 
 pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.timeout(SECONDS + 60)]

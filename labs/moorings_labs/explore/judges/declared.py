@@ -1,16 +1,16 @@
 """The judges that run the functions of a check file."""
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from functools import partial
 
 from moorings_core.base.patience import Deadline
 from moorings_core.base.polling import poll
 from moorings_labs.explore.check_file import Declaration
 from moorings_labs.explore.excuses import Subject
-from moorings_labs.explore.repeating import Repeater
+from moorings_labs.explore.repeating import Call, Repeater
 from moorings_labs.explore.stage import Stage
-from moorings_labs.explore.verdicts import BadSearch, Violation
+from moorings_labs.explore.verdicts import BadSearch, Undecided, Violation
 
 from .judge import Judge
 from .traffic import REQUESTS
@@ -23,26 +23,59 @@ CALL_SECONDS = 60
 
 
 class _Repeated(Judge):
-    """Its thread starts at the first look for obstacles, by which time the pods are Ready."""
+    """Its threads start at the first look for obstacles, by which time the pods are Ready and the set-up is done."""
 
     def __init__(self, stage: Stage, declaration: Declaration) -> None:
         super().__init__(stage)
         self._declaration = declaration
-        self._repeater: Repeater | None = None
+        self._name = declaration.function.__name__
+        self._repeaters: list[Repeater] = []
 
-    def _started(self) -> Repeater:
-        if self._repeater is None:
-            function = self._declaration.function
-            self._repeater = Repeater(function.__name__, partial(function, self.stage.cluster), self._declaration.seconds)
-        return self._repeater
+    def _started(self) -> list[Repeater]:
+        if not self._repeaters:
+            self._repeaters = [self._repeater(client) for client in range(self._declaration.clients)]
+        return self._repeaters
+
+    def _repeater(self, client: int) -> Repeater:
+        return Repeater(self._name, partial(self.stage.caller.call, self._declaration, client), self._declaration.seconds)
+
+    def _new_failures(self) -> Iterator[Call]:
+        return (failure for repeater in self._repeaters for failure in repeater.new_failures())
+
+    def _obstacle(self, healed: float, successes: int) -> str:
+        return next(filter(None, (repeater.obstacle(healed, successes) for repeater in self._started())), "")
 
     def stop(self) -> None:
-        if self._repeater:
-            self._repeater.stop()
+        for repeater in self._repeaters:
+            repeater.stop(wait=False)
+        for repeater in self._repeaters:
+            repeater.stop()
+
+
+class Setup(_Repeated):
+    """Keeps the later judges waiting until it has passed."""
+
+    promise = "the set-up succeeds"
+
+    def _repeater(self, client: int) -> Repeater:
+        return Repeater(self._name, partial(self.stage.caller.call, self._declaration), PAUSE, until_passed=True)
+
+    def watch(self) -> None:
+        """Look for a mistake."""
+        for failure in self._new_failures():
+            if failure.is_mistake:
+                raise BadSearch(f"the set-up {self._name} has a mistake: {failure.problem}")
+
+    def obstacle(self, healed: float) -> str:
+        """Wait for its one success."""
+        (repeater,) = self._started()
+        if repeater.has_passed:
+            return ""
+        return f"{self._name}: {repeater.last_failure.problem}" if repeater.last_failure else f"{self._name} has not returned"
 
 
 class Workload(_Repeated):
-    """The requests of the user's client."""
+    """The requests of the user's clients."""
 
     promise = "workloads recover"
 
@@ -53,24 +86,23 @@ class Workload(_Repeated):
 
     def watch(self) -> None:
         """Judge the new failures."""
-        for failure in self._repeater.new_failures() if self._repeater else ():
+        for failure in self._new_failures():
             if self._is_strict and not self.stage.excuses.explain(Subject.APPLICATION, failure.started, failure.ended):
-                raise Violation(REQUESTS, f"{self._started().name}: {failure.problem}", since=failure.started)
+                raise Violation(REQUESTS, f"{self._name}: {failure.problem}", since=failure.started)
 
     def obstacle(self, healed: float) -> str:
-        """Wait until requests succeed."""
-        return self._started().obstacle(healed, SUCCESSES)
+        """Wait until the requests of each client succeed."""
+        return self._obstacle(healed, SUCCESSES)
 
     @contextmanager
     def paused(self) -> Iterator[None]:
         """Let no request be under way during a block. Raises Violation."""
-        repeater = self._started()
-        if not poll(partial(repeater.turn.acquire, timeout=1), Deadline(CALL_SECONDS), POLL_SECONDS):
-            raise Violation(self.promise, f"{repeater.name} has not returned for {CALL_SECONDS} s")
-        try:
+        with ExitStack() as turns:
+            for repeater in self._started():
+                if not poll(partial(repeater.turn.acquire, timeout=1), Deadline(CALL_SECONDS), POLL_SECONDS):
+                    raise Violation(self.promise, f"{self._name} has not returned for {CALL_SECONDS} s")
+                turns.callback(repeater.turn.release)
             yield
-        finally:
-            repeater.turn.release()
 
 
 class Always(_Repeated):
@@ -82,15 +114,15 @@ class Always(_Repeated):
 
     def watch(self) -> None:
         """Look for a refutation."""
-        for failure in self._repeater.new_failures() if self._repeater else ():
+        for failure in self._new_failures():
             if failure.is_mistake:
-                raise BadSearch(f"the check {self._started().name} has a mistake: {failure.problem}")
-            if failure.is_refuted:
-                raise Violation(self.promise, failure.problem, since=failure.started)
+                raise BadSearch(f"the check {self._name} has a mistake: {failure.problem}")
+            if failure.is_refuted or failure.is_undecided:
+                raise _verdict(self._declaration, failure)
 
     def obstacle(self, healed: float) -> str:
         """A check that can't look would never fail, so it has to pass after each round."""
-        return self._started().obstacle(healed, 1)
+        return self._obstacle(healed, 1)
 
 
 class Eventually(Judge):
@@ -103,8 +135,8 @@ class Eventually(Judge):
 
     def verify(self) -> None:
         """Call it until it passes. A call that is under way at the limit gets a minute to end."""
-        function = self._declaration.function
-        repeater = Repeater(function.__name__, partial(function, self.stage.cluster), PAUSE)
+        name = self._declaration.function.__name__
+        repeater = Repeater(name, partial(self.stage.caller.call, self._declaration), PAUSE, until_passed=True)
         try:
             if poll(lambda: repeater.has_passed, Deadline(self._declaration.seconds), POLL_SECONDS):
                 return
@@ -113,6 +145,14 @@ class Eventually(Judge):
             repeater.stop()
         if repeater.has_passed:
             return
-        if failure := repeater.last_failure:
-            raise Violation(self.promise, failure.problem, since=failure.started)
-        raise Violation(self.promise, f"{repeater.name} has not returned for {CALL_SECONDS} s")
+        if failures := list(repeater.new_failures()):
+            refutations = [failure for failure in failures if failure.is_refuted]  # a later error must not hide what was seen
+            raise _verdict(self._declaration, (refutations or failures)[-1])
+        raise Violation(self.promise, f"{name} has not returned for {CALL_SECONDS} s")
+
+
+def _verdict(declaration: Declaration, failure: Call) -> Violation | Undecided:
+    if failure.is_undecided:
+        return Undecided(f'"{declaration.promise}": {failure.problem}')
+    is_certain = failure.is_refuted and not declaration.depends_on_timing
+    return Violation(declaration.promise, failure.problem, since=failure.started, is_certain=is_certain)

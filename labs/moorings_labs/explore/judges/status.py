@@ -35,7 +35,7 @@ class Status(Judge):
         """Choose the node to watch."""
         inventory = self.stage.inventory
         is_plain_node = len(steps) == 1 and steps[0].target in inventory.nodes and steps[0].target not in inventory.servers
-        self._node = steps[0].target if is_plain_node else ""
+        self._node = steps[0].target if is_plain_node and self._has_status else ""
         self._last_seen = time.time()
 
     def watch(self) -> None:
@@ -57,7 +57,13 @@ class Status(Judge):
         """Return its complaints."""
         return "; ".join(f"it says of a lab that has recovered: {complaint.text}" for complaint in self._complaints())
 
+    @property
+    def _has_status(self) -> bool:
+        return self.stage.lab.distribution.has("cluster status")
+
     def _complaints(self) -> list[Finding]:
+        if not self._has_status:
+            return []
         findings = with_client(self.stage.cluster.kubeconfig, _read)
         # A fault may fail a move, and the status rightly says so until someone dismisses it.
         return [finding for finding in findings if finding.is_error and finding.area != "moves"]

@@ -1,6 +1,7 @@
 """Mistakes are refused before a lab starts, and a check can't pass by accident."""
 
 import sys
+from types import SimpleNamespace
 from xml.etree import ElementTree
 
 import pytest
@@ -8,13 +9,15 @@ import pytest
 from moorings_core import cli
 from moorings_labs import temporary
 from moorings_labs.cluster import CommandFailed
-from moorings_labs.explore import check_file
+from moorings_labs.explore import Set, check_file
 from moorings_labs.explore.check_file import Role
 from moorings_labs.explore.repeating import call
+from moorings_labs.explore.trial import load_checks
+from moorings_labs.explore.verdicts import BadSearch
 from moorings_labs.outcomes import Outcome
 from moorings_labs.rootless import entry
 
-HEAD = "from moorings_labs.explore import always, eventually, step, workload\n"
+HEAD = "from moorings_labs.explore import always, eventually, leader, step, workload\n"
 GOOD = f"""{HEAD}
 orders = []  # Größe
 
@@ -55,7 +58,11 @@ def explore(tmp_path, monkeypatch, capsys):
         ("raise SystemExit(0)", "checks.py:2: SystemExit"),
         ("def undecorated(lab): ...", "expected 1 to 100 functions with @workload"),
         ("@always\ndef check(): ...", "checks.py:2: TypeError: check has to take one argument, the lab"),
-        ("@always\nasync def check(lab): ...", "check is asynchronous"),
+        ("@step\nasync def check(lab): ...", "check is asynchronous"),
+        ("@always\nasync def check(lab): yield", "only a step may have"),
+        ("@workload(clients=0)\ndef add(lab): ...", "takes 1 to 64 clients"),
+        ("@always\ndef check(lab, client): ...", "has to take one argument"),
+        ("@leader\ndef master(lab): ...", '@leader takes a workload, as in @leader("sts/db")'),
         ("@eventually\ndef check(lab): yield", "only a step may have"),
         ("@always\n@eventually\ndef check(lab): ...", "two decorators"),
         ("@eventually(30)\ndef check(lab): ...", "takes only keyword arguments"),
@@ -82,6 +89,8 @@ def test_a_broken_file(explore, body, message):
         ("--ignore leak", "unknown judge 'leak': did you mean leaks?"),
         ("--check absent.py", "absent.py: a check file is an existing Python file"),
         ("--results checks.py/below", "the results can't be saved"),
+        ("--durations 2s,0", "--durations takes up to 20 times above 0"),
+        ("--durations 2s,soon", "expected a duration"),
         ("--for soon", "expected a duration"),
     ],
 )
@@ -159,3 +168,15 @@ def raising(error):
 def test_the_result_of_a_call(function, has_problem, is_refuted):
     result = call(function)
     assert (bool(result.problem), result.is_refuted) == (has_problem, is_refuted)
+
+
+def test_a_step_of_an_earlier_release_keeps_its_name(tmp_path):
+    (tmp_path / "checks.py").write_text(f"{HEAD}@step\ndef cpu(lab): ...")
+    assert list(load_checks(tmp_path / "checks.py").steps) == ["cpu"]
+
+
+def test_a_history_that_would_outlive_its_lab_is_refused(tmp_path, monkeypatch):
+    monkeypatch.setitem(sys.modules, "kept", SimpleNamespace(numbers=Set()))
+    (tmp_path / "checks.py").write_text(f"{GOOD}from kept import numbers")
+    with pytest.raises(BadSearch, match="numbers would keep the calls of earlier labs"):
+        check_file.load(tmp_path / "checks.py")

@@ -5,15 +5,17 @@ import pytest
 
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.swaps.choice import Section
+from moorings_labs.distribution.upstream import Upstream
 from moorings_labs.explore import Step, catalog
 from moorings_labs.explore.catalog import Restriction
-from moorings_labs.explore.check_file import CheckFile
+from moorings_labs.explore.check_file import CheckFile, Declaration, Role
 from moorings_labs.explore.drawing import MAX_GAP, Drawer, pair_of
 from moorings_labs.explore.excuses import Effect, effect_of
 from moorings_labs.explore.inventory import Inventory
 from moorings_labs.explore.operations import OPERATIONS
 from moorings_labs.explore.steps import SWAPS, swap_of
 from moorings_labs.faults.kinds import KINDS
+from moorings_labs.faults.planning import build_request
 
 INVENTORY = Inventory(
     nodes=("node-1", "node-2"),
@@ -52,7 +54,10 @@ def test_every_name_is_drawn_and_can_be_taken():
     drawn = steps(1, 150)
     kinds = {kind for members in catalog.GROUPS.values() for kind in members}
     assert {step.kind for step in drawn} == kinds <= {*KINDS, *OPERATIONS}
-    assert {step.variety for step in drawn} - kinds == set(catalog.VARIETIES)
+    programs = {"server_programs": Upstream.server_programs, "node_programs": Upstream.node_programs}
+    on_upstream = steps(1, 400, replace(INVENTORY, **programs, shifts_clocks=False, moves_volumes=False))
+    assert {step.variety for step in on_upstream}.isdisjoint({"swap-storage", "move", "backup", "clock-node", "kill-server"})
+    assert {step.variety for step in (*drawn, *on_upstream)} - kinds == set(catalog.VARIETIES)
 
 
 def test_a_step_is_the_python_that_makes_it():
@@ -82,7 +87,7 @@ def test_a_fault_is_long_when_it_is_first_drawn():
     firsts = {}
     for step in steps(1, 100, skip=["kill"]):
         firsts[step.variety] = max(step.duration, firsts.get(step.variety, 0))
-    assert set(firsts.values()) == {0, 8, 16}
+    assert set(firsts.values()) <= {0, 8, 16, 45}
 
 
 @pytest.mark.parametrize(("share", "is_mixed"), [(1, False), (0, True)])
@@ -107,7 +112,9 @@ def test_steps_fit_the_lab():
 @pytest.mark.parametrize("seed", range(5))
 def test_the_first_freeze_of_a_replica_goes_on_to_the_others(seed):
     drawn = rounds(seed, 100, replace(INVENTORY, replicas={"deploy/shop": 3}))
-    freezes = [(place, step) for place, each in enumerate(drawn) for step in each if step.kind == "freeze" and "replica" in step.options]
+    freezes = [
+        (place, step) for place, each in enumerate(drawn) for step in each if step.kind == "freeze" and {*step.options} == {"replica"}
+    ]
     place, first = freezes[0]
     others = [(first.options["replica"] + distance) % 3 for distance in (1, 2)]
     assert drawn[place + 1 : place + 3] == [[Step("freeze", "deploy/shop", duration=first.duration, replica=number)] for number in others]
@@ -152,3 +159,39 @@ def test_it_prefers_what_it_has_not_drawn(monkeypatch):
     blind_singles, blind_pairs = variety()
     assert singles > 1.15 * blind_singles
     assert pairs > 1.1 * blind_pairs
+
+
+DATABASE = replace(
+    INVENTORY, replicas={"sts/db": 3}, on_disks=("sts/db",), containers={"sts/db": ("a", "b")}, volumes={"sts/db": ("/data",)}
+)
+CHECKS = CheckFile((Declaration(Role.WORKLOAD, print),))
+
+
+def with_checks(seed, count, inventory=DATABASE, durations=()):
+    drawer = Drawer(seed, catalog.families(inventory, ClusterConfig(), CHECKS, Restriction()), SETTINGS, inventory, durations)
+    return [drawer.draw() for _ in range(count)]
+
+
+@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize(("leaders", "replicas"), [((), [0, 1, 2]), (("sts/db",), ["leader"])])
+def test_a_search_opens_with_the_leader_against_its_peers_and_the_loss_of_all(seed, leaders, replicas):
+    partitions = [Step("partition", "sts/db", replica=replica, share="one", duration=45) for replica in replicas]
+    expected = [*partitions, Step("kill", "sts/db"), Step("power-cut", "sts/db", duration=2)]
+    drawn = with_checks(seed, len(expected), replace(DATABASE, with_leaders=leaders))
+    assert sorted(repr(step) for (step,) in drawn) == sorted(map(repr, expected))
+
+
+def test_with_a_check_file_most_steps_aim_at_the_application_and_all_can_be_asked_for():
+    drawn = [step for each in with_checks(1, 300) for step in each]
+    own = [step for step in drawn if step.target in DATABASE.workloads]
+    assert 0.6 < len(own) / len(drawn) < 0.9
+    assert {step.options.get("share") for step in own} == {None, "one", "minority", "majority", "all", "others", "bridge"}
+    assert {step.kind for step in own if "share" in step.options} >= {"partition", "kill", "freeze", "power-cut"}
+    assert {name for step in own for name in step.options} >= {"clients", "container", "volume", "drift"}
+    for step in drawn:
+        if step.kind in KINDS:
+            build_request(step.kind, step.target, step.options)
+
+
+def test_the_durations_can_be_set():
+    assert {step.duration for each in with_checks(1, 60, durations=(1, 90)) for step in each} == {0, 1, 2, 90}

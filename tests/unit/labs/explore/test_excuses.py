@@ -50,6 +50,12 @@ def test_a_server_that_misses_all_nodes_evicts_nothing():
     assert "CANARIES" not in explained([Step("partition", "server", duration=16)], replace(INVENTORY, has_short_timers=True))
 
 
+@pytest.mark.parametrize("has_short_timers", [True, False])
+def test_upstreams_server_that_misses_all_nodes_takes_their_pods_out_of_services(has_short_timers):
+    inventory = replace(INVENTORY, has_short_timers=has_short_timers, keeps_pods_ready=False)
+    assert ("CANARIES" in explained([Step("partition", "server", duration=16)], inventory)) is has_short_timers
+
+
 def test_an_excuse_covers_the_requests_between_its_step_and_the_recovery():
     excuses = Excuses()
     excuses.add(Effect.OUTAGE, 10)

@@ -1,0 +1,6 @@
+storage: [{name: local, backend: image, default: true}]
+lab:
+  profile: default
+  nodes: [{count: 1, disk: 2Gi}]
+  images: [postgres.tar]
+  manifests: [app.yaml]

@@ -1,0 +1,1 @@
+"""Compares our checker of linearizability with Porcupine."""
