@@ -4,6 +4,7 @@
     namespace      a Kubernetes namespace of that lab for one test, deleted afterwards
     make_lab       a function that makes further labs from a cluster file, removed after the test, with a leak check
     lab_backends   the backends that the marker `lab_backends` has chosen for this run of the test, by port
+    lab_kubernetes the version that the marker or the option of that name has chosen for it
 
 `temporary_lab` makes a lab for a fixture of any scope, or for a program.
 
@@ -60,6 +61,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption("--lab-pause", action="store_true", help="when a lab test fails, wait for Enter before anything is torn down")
     group.addoption("--lab-failures", metavar="DIR", help="where failed lab tests leave their folders; default: ROOTDIR/lab-failures")
     group.addoption("--lab-file", metavar="FILE", help="the cluster file of the session's lab")
+    group.addoption(
+        "--lab-kubernetes",
+        metavar="VERSIONS",
+        action="append",
+        help="run lab tests on these versions of upstream's Kubernetes, such as 1.30,1.34,moorings; a marker lab_kubernetes overrides it",
+    )
     parser.addini("lab_file", "the default of --lab-file, relative to this configuration file")
 
 
@@ -70,11 +77,16 @@ def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(failure_hooks)
     config.pluginmanager.register(fault_hooks)
     config.addinivalue_line("markers", "lab_backends(**ports): run a lab test once for each combination, as in network=['vxlan', 'routed']")
+    config.addinivalue_line("markers", "lab_kubernetes(*versions): run a lab test once for each, as in ('1.30', '1.34', 'moorings')")
     config.addinivalue_line("markers", "lab_explore(file, check=, duration=, seed=): run `moorings explore` before the test's body")
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    """Repeat a test for each combination of its markers `lab_backends`; for each port, the marker closest to the test counts."""
+    """Repeat a test for each version of Kubernetes, and each combination of its markers `lab_backends`; the closest marker counts."""
+    if metafunc.config.getoption("--lab-kubernetes") or metafunc.definition.get_closest_marker("lab_kubernetes"):
+        from .pytest_support import kubernetes_marker
+
+        kubernetes_marker.parametrize(metafunc)
     markers = list(metafunc.definition.iter_markers("lab_backends"))
     if not markers:
         return
@@ -160,6 +172,8 @@ def temporary_lab(
     flags = [*(["--like", like] if like else []), *(["--empty"] if empty else []), *flags]
     if request:
         flags.insert(0, f"--failures={failure_hooks.folder_of(request.config)}")
+        if version := _kubernetes(request):
+            flags.append(f"--kubernetes={version}")
     with file_of(source) as file:
         watchdog = make(name, file, *flags)
         try:
@@ -176,6 +190,12 @@ def _handle(name: str, like: str) -> Cluster:
     from .like.handle import PlatformLab
 
     return PlatformLab(name)
+
+
+def _kubernetes(request: pytest.FixtureRequest) -> str:
+    from .pytest_support import kubernetes_marker
+
+    return str(kubernetes_marker.chosen(request) or "")
 
 
 def _selections(request: pytest.FixtureRequest) -> tuple[Selection, ...]:
@@ -250,6 +270,12 @@ def lab_backends(request: pytest.FixtureRequest) -> Iterator[dict[str, str]]:
             except MooringsError as error:
                 raise pytest.fail.Exception(f"marker lab_backends: {error}", pytrace=False) from None
         yield {selection.port: selection.choice.backend for selection in selections}
+
+
+@pytest.fixture
+def lab_kubernetes(request: pytest.FixtureRequest) -> str:
+    """Provide the version that the marker or the option `lab_kubernetes` chose, such as "1.34" or "moorings"; "" without either."""
+    return _kubernetes(request)
 
 
 @pytest.fixture

@@ -44,8 +44,9 @@ spec:
                   keepSeconds: {type: integer, format: int64, minimum: 0, maximum: 4294967296, description: 'Storage: how long the old volumes
                       are kept.'}
                   readAll: {type: boolean, description: 'Storage: default true. False trusts changed block tracking.'}
+                  growVolumes: {type: boolean, description: 'Storage: volumes that would be over 90 % full get a larger size.'}
                   remove: {type: boolean, description: 'Storage: the class is removed.'}
-                  skipProbes: {type: boolean, description: 'Network, services, DNS: don''t send test traffic through the new backend.'}
+                  skipProbes: {type: boolean, description: Don't send test traffic through the new backend. Storage and the store have none.}
                   skipHealthCheck: {type: boolean, description: Don't wait until the workloads are as healthy as before the swap.}
                   allowUnownedPods: {type: boolean, description: 'Storage, external network: also restart pods that have no controller.'}
                   allowPartition: {type: boolean, description: 'External network: moved and unmoved pods need not reach each other during the
@@ -53,6 +54,23 @@ spec:
                   allowDnsLoss: {type: boolean, description: 'DNS: continue even if network policies keep pods from the new server.'}
                   allowDataLoss: {type: boolean, description: Continue even if data is destroyed.}
                   allowStranding: {type: boolean, description: Continue even if a workload can't run afterwards.}
+                  allowLocalVolumes: {type: boolean, description: 'Storage: continue even if volumes no longer outlive their node.'}
+              plan:
+                type: object
+                properties:
+                  source:
+                    type: object
+                    properties:
+                      backend: {type: string}
+                      parameters: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                      settings: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                    description: The configuration that the plan started from.
+                  losses:
+                    type: array
+                    items: {type: object, x-kubernetes-preserve-unknown-fields: true}
+                    description: The losses that the plan named. If omitted, any are accepted.
+                required: [source]
+                description: The swap is refused unless it starts there and has no other losses.
             required: [port]
             x-kubernetes-validations:
             - {rule: self == oldSelf, message: 'Value is immutable: create a BackendSwap with another name'}

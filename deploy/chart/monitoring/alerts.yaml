@@ -50,6 +50,14 @@ groups:
       summary: A storage backend is failing, or a volume needs attention.
       runbook_url: docs/guides/troubleshooting.md#mooringsstoragefailing
 
+  - alert: MooringsVolumeFull
+    expr: max without (instance) (moorings_health_problems{topic="full volumes"}) > 0
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: A mounted volume has almost no space or inodes left.
+      runbook_url: docs/guides/troubleshooting.md#mooringsvolumefull
+
   - alert: MooringsNetworkFailing
     expr: max without (instance) (moorings_health_problems{topic=~"bgp|addresses|cloud"}) > 0
     for: 10m
@@ -71,7 +79,7 @@ groups:
     for: 15m
     labels: {severity: warning}
     annotations:
-      summary: A backup of the store or of a volume has failed, or is overdue.
+      summary: A backup of the store, the cluster or a volume has failed, or is overdue.
       runbook_url: docs/guides/troubleshooting.md#mooringsbackupfailing
 
   - alert: MooringsCertificateExpiring

@@ -68,6 +68,7 @@ spec:
         - {name: conf, mountPath: {{ quote $cni.confDir }}}
         - {name: bin, mountPath: {{ quote $cni.binDir }}}
         - {name: state, mountPath: /var/lib/moorings/cni}
+        - {name: results, mountPath: /var/lib/cni/results}
         - {name: run, mountPath: /run/moorings-cni}
         - {name: netns, mountPath: /run/netns, mountPropagation: HostToContainer}
         - {name: runtime, mountPath: {{ dir $runtimeSocket | quote }}, mountPropagation: HostToContainer}
@@ -79,6 +80,8 @@ spec:
       - {name: conf, hostPath: {path: {{ quote $cni.confDir }}, type: DirectoryOrCreate}}
       - {name: bin, hostPath: {path: {{ quote $cni.binDir }}, type: DirectoryOrCreate}}
       - {name: state, hostPath: {path: /var/lib/moorings/cni, type: DirectoryOrCreate}}
+      # A power cut can leave empty files there, with which containerd 1 never stops their sandboxes.
+      - {name: results, hostPath: {path: /var/lib/cni/results, type: DirectoryOrCreate}}
       - {name: run, hostPath: {path: /run/moorings-cni, type: DirectoryOrCreate}}
       - {name: netns, hostPath: {path: /run/netns, type: DirectoryOrCreate}}
       # containerd may keep pods' namespaces here, too: netns_mounts_under_state_dir.

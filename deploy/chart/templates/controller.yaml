@@ -11,14 +11,15 @@ rules:
 - {apiGroups: [moorings.dev], resources: [backendswaps/status], verbs: [patch]}
 - {apiGroups: [""], resources: [nodes], verbs: [get, list, watch, patch]} # patch: cordons, and annotations at uninstall
 - {apiGroups: [""], resources: [pods], verbs: [get, list]}
-- {apiGroups: [""], resources: [events], verbs: [create, patch]}
+- {apiGroups: [""], resources: [events], verbs: [create, patch, list]} # list: failed liveness probes
 - {apiGroups: [networking.k8s.io], resources: [servicecidrs], resourceNames: [kubernetes], verbs: [get]}
 - {apiGroups: [apps], resources: [daemonsets], resourceNames: [moorings-cni, moorings-proxy], verbs: [get]}
 # What a swap takes away, and whether the workloads stay healthy.
 - {apiGroups: [""], resources: [namespaces, services, persistentvolumeclaims, replicationcontrollers], verbs: [list]}
 - {apiGroups: [apps], resources: [deployments, replicasets, statefulsets, daemonsets], verbs: [list]}
 - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list]}
-- {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [list]}
+- {apiGroups: [networking.k8s.io], resources: [networkpolicies, ingresses], verbs: [list]}
+- {apiGroups: [batch], resources: [jobs], verbs: [list]}
 - {apiGroups: [policy.networking.k8s.io], resources: [clusternetworkpolicies], verbs: [list]}
 {{- if include "moorings.migrates" . }}
 - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}

@@ -26,7 +26,10 @@ metadata:
   name: {{ include "moorings.csi.className" $ | quote }}
   annotations: {storageclass.kubernetes.io/is-default-class: {{ quote .default }}}
 provisioner: {{ $driver }}
-parameters: {{ include "moorings.csi.classParameters" $ }}
+{{- /* Kubernetes 1.30 takes an empty mapping for a change of the parameters, and refuses the upgrade. */}}
+{{- with include "moorings.csi.classParameters" $ | fromJson }}
+parameters: {{ toJson . }}
+{{- end }}
 reclaimPolicy: {{ .reclaimPolicy }}
 volumeBindingMode: WaitForFirstConsumer
 allowVolumeExpansion: {{ $resizes }}

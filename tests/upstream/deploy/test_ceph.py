@@ -67,7 +67,7 @@ def prepare(cluster, ceph):
 def values(ceph, backend, *arguments):
     parameters = {"monitors": [ceph.daemons.monitor]} | ({"fsType": "xfs"} if backend == "ceph" else {})  # growing ext4 needs more rights
     csi = {"enabled": True, "backend": backend, "parameters": parameters, "extraArgs": list(arguments)}
-    return {"apiServer": {"host": SERVER}, "network": {"podCIDRs": [PODS]}, "cni": {"binDir": "/usr/lib/cni"}, "csi": csi}
+    return {"apiServer": {"host": SERVER}, "network": {"podCIDRs": [PODS]}, "csi": csi}
 
 
 def install(cluster, ceph, backend):
@@ -118,7 +118,7 @@ def fences_a_node_that_still_writes(cluster, ceph):
     write = (
         f"ctr -n k8s.io task exec --exec-id write {container} dd if=/dev/zero of=/data/file bs=4k seek=1 count=1 conv=fsync 2>&1 || true"
     )
-    cluster.shell("host-2", "systemctl stop kubelet")
+    frozen = cluster.fault("freeze", "host-2", program="kubelet")
     lost = {"status": {"conditions": [{"type": "Ready", "status": "Unknown"}]}}  # as after the grace period
     cluster.kubectl("patch", "node/host-2", "--subresource=status", "-p", json.dumps(lost))
     assert ceph.blocklist().keys() == set()
@@ -129,7 +129,7 @@ def fences_a_node_that_still_writes(cluster, ceph):
     assert cluster.exec("host-1", "cat", "/data/file").stdout == "acknowledged\n"
 
     cluster.kubectl("taint", "node", "host-2", f"{OUT_OF_SERVICE}-")
-    cluster.shell("host-2", "systemctl start kubelet")
+    frozen.heal()
     notes = "find /var/lib/moorings-csi/ceph -name '*.json' -o -name '*.ended'"
     cluster.wait_for("the old node to unmap", lambda: [name[-6:] for name in cluster.shell("host-2", notes).split()] == [".ended"], 300)
     delete_claim(cluster)

@@ -11,22 +11,21 @@ import pytest
 from moorings_labs.cluster import CommandFailed
 
 from .images import sidecar_image
-from .upstream_cluster import HOSTS, NAMESPACE, PODS, SERVER
+from .upstream_cluster import HOSTS, NAMESPACE, NETWORK, PODS, SERVER
 from .workloads import check, hook_log, node_annotations, reach_each_other, start_web, web_pods
 
 pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.timeout(3600)]
 VALUES = {
     "apiServer": {"host": SERVER},
     "network": {"podCIDRs": [PODS], "parameters": {"vni": 42}},
-    "cloud": {"backend": "metal", "parameters": {"pools": ["192.168.77.200-192.168.77.210"]}},
-    "cni": {"binDir": "/usr/lib/cni"},
+    "cloud": {"backend": "metal", "parameters": {"pools": [f"{NETWORK}.200-{NETWORK}.210"]}},
     "proxy": {"enabled": True, "dns": True},
     "cloudController": {"enabled": True, "nodeSelector": None},
     "csi": {"enabled": True, "parameters": {"poolSize": "2Gi"}},
 }
 HOST_STATE = """
 ip -o link | cut -d: -f2; ip route show table all | grep -v -e fe80 -e ff00; ip rule; nft list tables
-find /etc/cni/net.d /usr/lib/cni /var/lib/moorings /run/moorings-cni ! -type d 2>/dev/null | sort
+find /etc/cni/net.d /opt/cni/bin /var/lib/moorings/cni /var/lib/moorings/proxy /run/moorings-cni ! -type d 2>/dev/null | sort
 """
 
 
@@ -47,7 +46,7 @@ def prepare_hosts(cluster):
     """Hosts like Flatcar's: no interpreter, and no CNI plugin."""
     cluster.load_image(sidecar_image("provisioner", cluster.directory))
     for host in HOSTS:
-        cluster.shell(host, "rm -rf /usr/bin/perl* /usr/bin/python3* /usr/lib/cni/*")
+        cluster.shell(host, "rm -rf /usr/bin/perl* /usr/bin/python3*")
     return {host: cluster.shell(host, HOST_STATE) for host in HOSTS}
 
 
@@ -83,7 +82,8 @@ def changes_only_its_own_node(cluster):
     token = cluster.kubectl("create", "token", "moorings-cni", "-n", NAMESPACE, *binding).stdout.strip()
 
     def refusal(*words):
-        return cluster.kubectl(f"--token={token}", *words, "--dry-run=server", check=False).stderr
+        only_token = ["--kubeconfig=/dev/null", f"--server=https://{SERVER}:6443", "--insecure-skip-tls-verify", f"--token={token}"]
+        return cluster.kubectl(*only_token, *words, "--dry-run=server", check=False).stderr
 
     assert refusal("annotate", "node", "host-1", "moorings.dev/trial=1") == ""
     assert "only the Node that it runs on" in refusal("annotate", "node", "host-2", "moorings.dev/trial=1")

@@ -9,7 +9,7 @@ from moorings_labs.image.image_archive import Image, write_archive
 from tests.conformance.images import _program, _with_libraries
 
 from .images import UPSTREAM, require
-from .upstream_cluster import HOSTS, PODS, SERVER
+from .upstream_cluster import HOSTS, PODS, REFERENCE_PLUGINS, SERVER
 from .workloads import check, reach_each_other, start_web, web_pods
 
 pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.timeout(3600)]
@@ -17,7 +17,6 @@ FLANNEL = UPSTREAM / "flannel"
 VALUES = {
     "apiServer": {"host": SERVER},
     "network": {"backend": "external", "podCIDRs": [PODS]},
-    "cni": {"binDir": "/usr/lib/cni"},
     "proxy": {"enabled": True},
     "controller": {"migration": True, "swapTimeoutSeconds": 300},
 }
@@ -57,11 +56,13 @@ def install_flannel(cluster):
     require("flannel")
     manifest = (FLANNEL / "kube-flannel.yml").read_text().replace('"EnableNFTables": false', '"EnableNFTables": true')
     api = f'- {{name: KUBERNETES_SERVICE_HOST, value: {SERVER}}}\n        - {{name: KUBERNETES_SERVICE_PORT, value: "6443"}}\n        '
-    manifest = manifest.replace("- name: POD_NAME\n", f"{api}- name: POD_NAME\n").replace("path: /opt/cni/bin", "path: /usr/lib/cni")
+    manifest = manifest.replace("- name: POD_NAME\n", f"{api}- name: POD_NAME\n")
     tools = {f"usr/sbin/{name}": _program(name) for name in ("nft", "iptables", "ip6tables")}
     files = _with_libraries({"opt/bin/flanneld": FLANNEL / "flanneld", **tools}) | {"flannel": FLANNEL / "flannel"}
     write_archive(cluster.directory / "flannel.tar", Image(tuple(set(re.findall(r"image: (\S+)", manifest))), files=files))
     cluster.load_image(cluster.directory / "flannel.tar")
+    for host in HOSTS:
+        cluster.shell(host, REFERENCE_PLUGINS)
     cluster.apply(manifest, "kube-flannel")
     cluster.apply(PINNED)
     start_web(cluster)
@@ -72,7 +73,8 @@ def install_flannel(cluster):
 
 def install_beside_flannel(cluster):
     pods = cluster.get("pods")["items"]
-    cluster.release(VALUES)
+    socket = cluster.shell("host-1", "readlink /run/containerd/containerd.sock").strip()
+    cluster.release(VALUES | {"cni": {"runtimeSocket": socket}})
     assert cluster.get("pods")["items"] == pods, "no pod has restarted"
     assert "dev flannel.1" in cluster.shell("host-1", f"ip route get {web_pods(cluster)['host-2'][1]}")
 

@@ -12,19 +12,16 @@ import pytest
 
 from moorings_core.kernel import ipvs
 from moorings_labs.cluster import CommandFailed
-from moorings_labs.like.handle import PlatformLab
-from moorings_labs.platform_record import CLIENT
 from tests.conformance_policy.__main__ import CRD
 
-from .images import UPSTREAM, require
-from .upstream_cluster import DIRECTORY, HOSTS, IPV6_PODS, NAMESPACE, PODS, SERVER, start_unit
+from .images import UPSTREAM
+from .upstream_cluster import CLIENT, HOSTS, IPV6_PODS, NAMESPACE, NETWORK, OUTSIDE, PODS, REFERENCE_PLUGINS, SERVER
 from .workloads import check, downloads, node_annotations, reach_each_other, start_web, web_pods
 
 pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.timeout(3600)]
-CLUSTER_OPTIONS = {"dual_stack": True, "allocates": False}
-OUTSIDE = "203.0.113.2"
-EGRESS = "192.168.77.40"
-BALANCER = "192.168.77.200"
+CLUSTER_OPTIONS = {"dual_stack": True, "allocates": False, "kube_proxy": True}
+EGRESS = f"{NETWORK}.40"
+BALANCER = f"{NETWORK}.200"
 BGP = {"peers": [{"address": OUTSIDE, "asn": 64513}]}
 BESIDE_KUBE_PROXY = {
     "apiServer": {"host": SERVER},
@@ -35,7 +32,7 @@ BESIDE_KUBE_PROXY = {
         "parameters": {"blockSize": 28, "bgp": BGP},
     },
     "services": {"backend": "external"},
-    "cni": {"binDir": "/usr/lib/cni", "flows": True},
+    "cni": {"flows": True},
     "proxy": {"enabled": True},
     "controller": {"swapTimeoutSeconds": 300},
 }
@@ -65,7 +62,7 @@ spec: {{myASN: 64512, peerASN: 64513, peerAddress: {OUTSIDE}}}
 apiVersion: metallb.io/v1beta2
 kind: BGPPeer
 metadata: {{name: absent}}
-spec: {{myASN: 64512, peerASN: 64514, peerAddress: 192.168.77.99, passwordSecret: {{name: password}}}}
+spec: {{myASN: 64512, peerASN: 64514, peerAddress: {NETWORK}.99, passwordSecret: {{name: password}}}}
 """
 CHAINED = {"blockSize": 28, "chained": [{"type": "tuning", "sysctl": {"net.core.somaxconn": "1234"}}]}
 IPV6_SERVICE = (
@@ -82,7 +79,9 @@ spec:
   subject: {namespaces: {}}
   ingress: [{name: pods, action: Deny, from: [{namespaces: {}}]}]
 """
-OWN_POOL = "{apiVersion: metal.moorings.dev/v1beta1, kind: IPAddressPool, metadata: {name: own}, spec: {addresses: [192.168.77.220/32]}}"
+OWN_POOL = (
+    f"{{apiVersion: metal.moorings.dev/v1beta1, kind: IPAddressPool, metadata: {{name: own}}, spec: {{addresses: [{NETWORK}.220/32]}}}}"
+)
 
 
 def test_parameters_work_with_the_charts_rights(cluster):
@@ -101,12 +100,10 @@ def test_parameters_work_with_the_charts_rights(cluster):
 
 
 def prepare(cluster):
-    """Start kube-proxy and the router."""
-    require("kube-proxy")
+    """Start the router."""
     assert CRD.exists(), "`scripts/upstream.sh policy-conformance.test` fetches it"
     for host in HOSTS:
-        flags = f"--kubeconfig={DIRECTORY}/proxy --proxy-mode=nftables --cluster-cidr={PODS} --conntrack-max-per-core=0"
-        start_unit(cluster, host, "kube-proxy", flags, {"proxy": cluster.kubeconfig.read_text()})
+        cluster.shell(host, REFERENCE_PLUGINS)
     cluster.shell(CLIENT, f"echo '{ROUTER}' > /tmp/bird.conf; bird -c /tmp/bird.conf -s /tmp/bird.ctl")
 
 
@@ -135,8 +132,9 @@ def adds_metal_and_takes_over_from_kube_proxy(cluster):
     address = cluster.get("service/web")["spec"]["clusterIP"]
     cluster.wait_for("the Service by kube-proxy", lambda: downloads(cluster, pod, address), timeout=120)
     cluster.release(WITH_METAL)
+    cluster.kubectl("delete", "-n", "kube-system", "daemonset/kube-proxy", "--cascade=foreground", timeout=200)
     for host in HOSTS:
-        cluster.shell(host, f"systemctl stop kube-proxy; {UPSTREAM}/kube-proxy --cleanup || true")
+        cluster.shell(host, f"{UPSTREAM}/kube-proxy --cleanup || true")
         assert "kube-proxy" not in cluster.shell(host, "nft list tables")
     assert downloads(cluster, pod, address)
 
@@ -144,7 +142,11 @@ def adds_metal_and_takes_over_from_kube_proxy(cluster):
 def serves_metallbs_objects(cluster):
     cluster.wait_for("MetalLB's kinds", lambda: cluster.kubectl("api-resources", check=False).stdout.count("metallb.io") == 6, timeout=120)
     cluster.apply(METALLB, "metallb-system")
-    cluster.wait_for("the load balancer", lambda: PlatformLab(cluster.name).fetch(BALANCER, "/bulk").endswith("30000\n"), timeout=120)
+    cluster.wait_for(
+        "the load balancer",
+        lambda: cluster.shell(CLIENT, f"timeout 5 busybox wget -qO- {BALANCER}/bulk || true").endswith("30000\n"),
+        timeout=120,
+    )
     cluster.wait_for("its routes", lambda: routers_of(cluster, f"{BALANCER}/32") == list(HOSTS), timeout=120)
     assert [routers_of(cluster, block) for block in ipv4_blocks(cluster)] == [[host] for host in HOSTS]
     assert 'password "tide"' in cluster.shell("host-2", "cat /run/moorings-cni/bgp/bird.conf")

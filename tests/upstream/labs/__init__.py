@@ -1,0 +1,1 @@
+"""Labs with upstream's Kubernetes. `--lab-kubernetes` chooses other versions than the newest."""
