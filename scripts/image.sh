@@ -1,12 +1,14 @@
 #!/bin/sh
 # Builds the Containerfile without a daemon and without a registry, into build/image/moorings.tar: scripts/image.sh [OPTION of buildah build]...
-#   IMAGE  the image's name; default: localhost/moorings:VERSION
+#   TARGET `labs` for the image for labs, which goes into build/image/moorings-labs.tar; default: the image of the chart
+#   IMAGE  the image's name; default: localhost/moorings:VERSION, or localhost/moorings-labs:VERSION
 #   BASE   a Debian 12 image to start from; default: one that is bootstrapped from Debian's packages
 # Layers are kept in build/image. Delete that folder to get Debian's latest updates.
 set -eu
 cd "$(dirname "$0")/.."
 folder=$PWD/build/image
-image=${IMAGE:-localhost/moorings:$(sed -n 's/^version = "\(.*\)"$/\1/p' pyproject.toml)}
+name=moorings${TARGET:+-$TARGET}
+image=${IMAGE:-localhost/$name:$(sed -n 's/^version = "\(.*\)"$/\1/p' pyproject.toml)}
 base=${BASE:-localhost/moorings-base:12}
 certificates=${SSL_CERT_FILE:-/etc/ssl/certs/ca-certificates.crt}
 
@@ -31,8 +33,9 @@ bootstrap() {
 mkdir -p "$folder"
 [ -n "${BASE:-}" ] || buildah inspect --type image "$base" >/dev/null 2>&1 || bootstrap
 [ ! -f "$certificates" ] || set -- --secret "id=ca,src=$certificates" "$@"
+[ -z "${TARGET:-}" ] || set -- --target "$TARGET" "$@"
 buildah build --layers --isolation chroot --build-arg "BASE=$base" --tag "$image" "$@" .
-rm -f "$folder/moorings.tar.new"
-buildah push --quiet "$image" "docker-archive:$folder/moorings.tar.new:$image"
-mv "$folder/moorings.tar.new" "$folder/moorings.tar"
-echo "image: $image is in build/image/moorings.tar"
+rm -f "$folder/$name.tar.new"
+buildah push --quiet "$image" "docker-archive:$folder/$name.tar.new:$image"
+mv "$folder/$name.tar.new" "$folder/$name.tar"
+echo "image: $image is in build/image/$name.tar"

@@ -11,6 +11,7 @@
 
     lifecycle                       creates, changes and deletes a lab; start here
     layout, lab, endpoints          a lab's names, paths and state; resolving the names of sources and targets
+    distribution, upstream          the seam to the cluster on a lab; upstream's Kubernetes as that cluster
     topology, networking, links     the model of the network; the code that builds it; MTU, rate, delay and loss
     node, disks, image              a node's files, namespaces and PID 1; its own disk; base images and archives
     access, egress                  traffic into a lab, and out of it

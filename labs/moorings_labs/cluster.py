@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import inspect
 import json
-import math
 import os
 import subprocess
 import sys
@@ -50,7 +49,6 @@ POLL_SECONDS = 0.1
 COMMAND_SECONDS = 90
 MAX_COMMAND_SECONDS = 86400
 _KUBECTL_START_SECONDS = 1
-_KUBECTL_TIMEOUTS = ("timed out waiting for the condition", "context deadline")
 PROGRAM_MEMBERS = ("kubeconfig", "kubectl", "kubectl_command", "moorings")
 """A subclass that replaces one of these may reach its cluster in another way, so its `exec`, `node` and `fault` start the programs"""
 
@@ -517,11 +515,14 @@ class Cluster:
 
         Raises:
             CommandFailed: The pods were not Ready in time. As with `kubectl wait`, bare names also fail if they don't exist yet.
+                A pod that has ended for good fails at once, with its exit code and the last lines of its log.
         """
+        from . import pod_waiting
+
         if any(map(name_grammar.parse, pods)):
-            self._wait_for_selections(pods, namespace, timeout)
+            pod_waiting.for_selections(self.kubectl, self.name, pods, namespace, timeout)
         else:
-            self._wait_for_pods(pods, namespace, timeout)
+            pod_waiting.for_names(self.kubectl, pods, namespace, timeout)
 
     def pod_ip(self, pod: str, namespace: str = "default") -> str:
         """Return a pod's address; for a selector, workload or Service, that of its first running pod.
@@ -537,37 +538,9 @@ class Cluster:
             return pod_selection.pod(find_lab(self.name), pod, namespace).addresses[0]
         return str(self.get("pod", pod, "-n", namespace)["status"]["podIP"])
 
-    def _wait_for_pods(self, names: Sequence[str], namespace: str, timeout: float) -> None:
-        """kubectl's own timeout does not stretch on an overloaded machine, so another kubectl then waits for the rest."""
-        words = ("wait", "-n", namespace, "--for=condition=Ready", *(f"pod/{name}" for name in names))
-        deadline = patience.Deadline(timeout)
-        while True:
-            seconds = max(math.ceil(deadline.remaining), _KUBECTL_START_SECONDS)
-            try:
-                self.kubectl(*words, f"--timeout={seconds}s")
-                return
-            except CommandFailed as failure:
-                if deadline.has_passed or not any(text in failure.done.stderr for text in _KUBECTL_TIMEOUTS):
-                    raise
-
     def _latest_events(self) -> str:
         events = self.kubectl("get", "events", "-A", "--sort-by=.metadata.creationTimestamp", check=False).stdout
         return "\n".join(events.splitlines()[-15:])
-
-    def _wait_for_selections(self, texts: Sequence[str], namespace: str, timeout: float) -> None:
-        from moorings_core.base.polling import Attempts
-
-        from . import pod_selection
-        from .lab import find_lab
-
-        lab = find_lab(self.name)
-        references = [name_grammar.parse(text, namespace) or name_grammar.Reference(namespace, "pod", text) for text in texts]
-        obstacles: list[str] = []
-        for _ in Attempts(patience.Deadline(timeout), POLL_SECONDS):
-            obstacles = [obstacle for reference in references for obstacle in pod_selection.obstacles(lab, reference)]
-            if not obstacles:
-                return
-        raise CommandFailed(Done(["wait_ready", *texts], 1, "", "\n".join([f"not Ready after {timeout:g}s:", *obstacles])))
 
     def _exec_on_node(self, pod: str, command: Sequence[str], namespace: str, container: str, stdin: str, timeout: float) -> Done:
         from . import pod_selection

@@ -180,7 +180,8 @@ def devices(lab: Lab) -> list[Endpoint]:
 
 def pods(lab: Lab, namespace: str = "", name: str = "") -> list[Endpoint]:
     """Return the running pods in the order of their names; all, or those of a namespace or with a name."""
-    nodes = [device for device in devices(lab) if device.kind == "node"]
+    machines = {plan.node.name for plan in lab.plans if lab.distribution.runs_pods(plan)}
+    nodes = [device for device in devices(lab) if device.name in machines]
     return _pods_on(lab, nodes, lambda _, sandbox: namespace in ("", sandbox.namespace) and name in ("", sandbox.name))
 
 

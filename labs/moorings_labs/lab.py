@@ -10,6 +10,8 @@ from moorings_core.ports.simulation import CUT_OFF
 from . import layout as layouts
 from . import platform_record
 from .disks import mounting
+from .distribution import distribution_of
+from .distribution.own import Distribution
 from .layout import Layout, State
 from .node import etcd_member, node_overrides, node_processes
 from .node.node_files import NodePlan
@@ -80,7 +82,13 @@ class Lab:
             runs_etcd=name in servers and etcd_member.is_wanted(self.config),
             platform=self.platform,
             hosts=self._hosts(name),
+            launcher=self.distribution.launcher,
         )
+
+    @property
+    def distribution(self) -> Distribution:
+        """The cluster on it."""
+        return distribution_of(self.layout, self.config, self.platform)
 
     @property
     def addresses(self) -> dict[str, str]:

@@ -1,7 +1,9 @@
 """The pod, the container and the readiness behind a name of the grammar in `endpoints`."""
 
+from contextlib import suppress
+
 from moorings_core.client.resources import PODS
-from moorings_core.ports.objects import Object, annotations_of, name_of
+from moorings_core.ports.objects import Object, annotations_of, condition_of, name_of, owner_references_of
 
 from . import endpoints, name_grammar
 from .access import api_objects, pod_reasons
@@ -57,6 +59,19 @@ def obstacles(lab: Lab, reference: Reference) -> list[str]:
     if owner and reference.kind in ("deploy", "sts", "ds") and not _is_rolled_out(owner, len(pods)):
         reasons.append(f"the rollout of {reference} is not complete")
     return reasons
+
+
+def ended_pods(lab: Lab, reference: Reference) -> list[Object]:
+    """Return the pods of a name, selector or Job if they have all ended, and nothing will start another. Raises LabError."""
+    if reference.kind == "pod":
+        pods = _members(lab, reference, None)
+        is_final = not reference.is_selector or not any(map(owner_references_of, pods))
+        return pods if is_final and all(map(pod_reasons.has_ended, pods)) else []
+    with suppress(NoSuchEndpoint):
+        job = endpoints.object_of(lab, reference) if reference.kind == "job" else None
+        if job and any((condition_of(job, name) or {}).get("status") == "True" for name in ("Complete", "Failed")):
+            return list(filter(pod_reasons.has_ended, _members(lab, reference, job)))
+    return []
 
 
 def _members(lab: Lab, reference: Reference, owner: Object | None) -> list[Object]:

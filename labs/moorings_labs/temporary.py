@@ -8,7 +8,7 @@ import signal
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
@@ -54,6 +54,7 @@ class Watchdog:
 def make(name: str, file: Path, *flags: str) -> Watchdog:
     """Bring a lab up with a watchdog. Raises CommandFailed; then, and when it is interrupted, nothing of the lab is left."""
     environment = _environment(file)
+    _fetch(file, flags)
     watchdog = Watchdog(name)
     command = [*MOORINGS, "up", "-f", str(file), "--name", name, "--no-merge", *flags]
     with tempfile.TemporaryFile("w+") as words:  # no pipe: `up` must be able to write while it undoes its work after our end
@@ -70,6 +71,25 @@ def make(name: str, file: Path, *flags: str) -> Watchdog:
             words.seek(0)
             raise CommandFailed(subprocess.CompletedProcess(command, up.returncode, "", words.read()))
     return watchdog
+
+
+def _fetch(file: Path, flags: Sequence[str]) -> None:
+    """Download upstream's Kubernetes first, because that may take longer than `up` may. Raises NoRelease."""
+    from moorings_core.config import lab_kubernetes, load_text, read
+
+    try:
+        text = read(file)
+        for flag in flags:
+            if flag.startswith("--kubernetes="):
+                text = lab_kubernetes.with_version(text, lab_kubernetes.version_in(flag.partition("=")[2]))
+        wanted = load_text(text).lab.kubernetes
+    except (MooringsError, OSError, ValueError):  # `up` reports it
+        return
+    if wanted.upstream:
+        from .upstream import cache
+
+        cache.require_runnable(wanted.upstream)
+        cache.provide(wanted)
 
 
 def _environment(file: Path) -> dict[str, str]:

@@ -139,9 +139,15 @@ def _boot(initramfs: Path, socket: Path, memory: int, seconds: float, options: S
         "-object", f"memory-backend-memfd,id=memory,size={memory}M,share=on", "-numa", "node,memdev=memory",
         "-chardev", f"socket,id=files,path={socket}", "-device", "vhost-user-fs-pci,chardev=files,tag=host",
     ]  # fmt: skip
-    arguments += options
+    return watch([*arguments, *options], seconds)
+
+
+def watch(arguments: Sequence[str], seconds: float) -> int:
+    """Run QEMU, print its console, and return the exit code that follows MARK there. Raises MachineError."""
     lines: list[str] = []
-    machine = subprocess.Popen(arguments, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, text=True)
+    machine = subprocess.Popen(
+        arguments, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, text=True, errors="replace"
+    )
     watchdog = subprocess.Popen([sys.executable, "-c", f"import time, os, signal; time.sleep({seconds}); os.kill({machine.pid}, 9)"])
     try:
         assert machine.stdout
@@ -154,6 +160,7 @@ def _boot(initramfs: Path, socket: Path, memory: int, seconds: float, options: S
         for process in (watchdog, machine):
             process.kill()
             process.wait(timeout=30)
+        machine.stdout.close()
     raise MachineError("the machine did not end:\n" + "\n".join(lines[-30:]))
 
 
@@ -163,7 +170,7 @@ def _initramfs(scratch: Path, command: Sequence[str]) -> Path:
         (tree / name).mkdir(parents=True)
     (tree / "bin" / "busybox").write_bytes(static_busybox().read_bytes())
     (tree / "bin" / "busybox").chmod(0o755)
-    modules = _with_dependencies(EARLY)
+    modules = with_dependencies(KERNEL / "lib" / "modules" / version(), EARLY)
     for module in modules:
         (tree / module.name).write_bytes(module.read_bytes())
     (tree / "modules").write_text(" ".join(f"/{m.name}" for m in modules))
@@ -171,8 +178,12 @@ def _initramfs(scratch: Path, command: Sequence[str]) -> Path:
     text = functools.reduce(lambda done, word: done.replace(word, words[word]), words, INIT)
     (tree / "init").write_text(text)
     (tree / "init").chmod(0o755)
+    return packed(tree, scratch / "initramfs")
+
+
+def packed(tree: Path, target: Path) -> Path:
+    """Write a directory as an initramfs."""
     names = "\n".join(str(p.relative_to(tree)) for p in sorted(tree.rglob("*")))
-    target = scratch / "initramfs"
     with target.open("wb") as out:
         subprocess.run(
             ["busybox", "cpio", "-o", "-H", "newc"], cwd=tree, input=names.encode(), stdout=out, stderr=subprocess.DEVNULL, check=True
@@ -187,9 +198,8 @@ def _script(command: Sequence[str]) -> str:
     return "-c " + shlex.quote(f'{run}; echo "{MARK}$?"; /bin/busybox poweroff -f')
 
 
-def _with_dependencies(names: Sequence[str]) -> list[Path]:
-    """Return module files in the order in which they can be loaded."""
-    folder = KERNEL / "lib" / "modules" / version()
+def with_dependencies(folder: Path, names: Sequence[str]) -> list[Path]:
+    """Return a kernel's module files in the order in which they can be loaded."""
     table = {}
     for line in (folder / "modules.dep").read_text().splitlines():
         path, _, needed = line.partition(":")

@@ -37,7 +37,7 @@ def no_order_is_there_twice(lab):
     assert not doubled, f"doubled: {sorted(doubled)}"
 
 
-@always
+@always(timing=True)
 def a_running_shop_answers_in_time(lab):
     """An error is an answer, too. No network fault touches the pod's loopback, so only the shop can be late."""
     with lab.inside("deploy/shop"), ThreadPoolExecutor() as pool:

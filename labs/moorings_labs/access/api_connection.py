@@ -14,6 +14,7 @@ import orjson
 
 from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.client import kubeconfig
+from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object
 
@@ -23,27 +24,30 @@ FAILURES = (OSError, http.client.HTTPException, MooringsError, orjson.JSONDecode
 """What leaves a request without an answer"""
 
 
-def connect(credentials: kubeconfig.Credentials, timeout: float) -> http.client.HTTPSConnection:
-    """Return a new connection to the server. Raises one of FAILURES."""
+def connect(credentials: kubeconfig.Credentials, timeout: float, netns: str | None = None) -> http.client.HTTPSConnection:
+    """Return a new connection to the server, from the caller's network namespace or another. Raises one of FAILURES."""
     stamps = tuple(pem.stamp() for pem in (credentials.ca, credentials.certificate, credentials.key))
     address = urlsplit(credentials.server).netloc
-    return http.client.HTTPSConnection(address, timeout=timeout, context=_context(credentials, stamps))
+    connection = http.client.HTTPSConnection(address, timeout=timeout, context=_context(credentials, stamps))
+    if netns:
+        call_in(netns, connection.connect)
+    return connection
 
 
 @contextmanager
 def respond(
-    credentials: kubeconfig.Credentials, method: str, path: str, body: Object | None, timeout: float
+    credentials: kubeconfig.Credentials, method: str, path: str, body: Object | None, timeout: float, netns: str | None = None
 ) -> Iterator[http.client.HTTPResponse]:
     """Give the response to read. Connects each time, because tests restart servers. Raises one of FAILURES."""
-    with closing(connect(credentials, timeout)) as connection:
+    with closing(connect(credentials, timeout, netns)) as connection:
         connection.request(method, path, None if body is None else orjson.dumps(body), JSON)
         with connection.getresponse() as response:
             yield response
 
 
-def read(credentials: kubeconfig.Credentials, path: str, timeout: float = READ_SECONDS) -> Object | None:
+def read(credentials: kubeconfig.Credentials, path: str, timeout: float = READ_SECONDS, netns: str | None = None) -> Object | None:
     """Return the answer to a GET, None if it is refused."""
-    with respond(credentials, "GET", path, None, timeout) as response:
+    with respond(credentials, "GET", path, None, timeout, netns) as response:
         return dict(orjson.loads(response.read())) if response.status == http.client.OK else None
 
 

@@ -12,7 +12,7 @@ import orjson
 
 from moorings_core.base.scheme.selectors import parse_labels
 from moorings_core.ports.objects import Object, Resource, labels_of
-from moorings_labs.lab import Lab, need_server
+from moorings_labs.lab import Lab
 
 from . import api_connection, api_objects
 
@@ -25,10 +25,10 @@ class _Snapshot:
     def list_of(self, lab: Lab, resource: Resource, namespace: str) -> list[Object]:
         path = resource.path(quote(namespace, safe=""), "")
         if path not in self._lists:
-            need_server(lab)
+            access = api_objects.access_to(lab)
             if self.connection is None:
-                credentials = api_connection.credentials_of(lab.layout.kubeconfig)
-                self.connection = api_connection.connect(credentials, api_connection.READ_SECONDS)
+                credentials = api_connection.credentials_of(access.kubeconfig)
+                self.connection = api_connection.connect(credentials, api_connection.READ_SECONDS, access.netns)
             self.connection.request("GET", path, headers=api_connection.JSON)
             with self.connection.getresponse() as response:
                 self._lists[path] = orjson.loads(response.read())["items"]

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 
 from moorings_core.base.component_helpers.conditions import is_ready
-from moorings_core.ports.objects import Object, condition_of
+from moorings_core.ports.objects import Object, condition_of, is_deleting, key_of, owner_references_of
 
 MAX_PODS = 20
 PULL_FAILURES = ("ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull")
@@ -29,6 +29,19 @@ def describe(pods: Sequence[Object], events: Sequence[Object] = ()) -> list[str]
     if any(reason in line for line in lines for reason in PULL_FAILURES):
         lines.append("To use an image of this machine, list it in `lab.images`, with another tag than `latest`.")
     return lines
+
+
+def has_ended(pod: Object) -> bool:
+    """Whether a pod will never be Ready, and no successor will have its name."""
+    is_replaced = is_deleting(pod) or any(owner["kind"] == "StatefulSet" for owner in owner_references_of(pod))
+    return pod["status"].get("phase") in ("Succeeded", "Failed") and not is_replaced
+
+
+def ending(pod: Object) -> str:
+    """Return how a pod has ended."""
+    status = pod["status"]
+    reasons = "; ".join(filter(None, (status.get("message"), *_reasons(pod))))
+    return f"pod {key_of(pod)} has ended as {status['phase']}, and will not be Ready: {reasons}"
 
 
 def _reasons(pod: Object) -> Iterator[str]:

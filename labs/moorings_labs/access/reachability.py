@@ -26,7 +26,8 @@ def require_route(lab: Lab) -> None:
 def require_unfiltered(lab: Lab) -> None:
     """Raise LabTimeout where the server accepts connections on its node, but not from the machine. Blocks."""
     connects = partial(_connects, lab.plan(lab.server).address, lab.config.server.port)
-    if call_in(str(network.NETNS / lab.layout.namespace(lab.server)), connects) and not connects():
+    connects_inside = partial(call_in, str(network.NETNS / lab.layout.namespace(lab.server)), connects)
+    if connects_inside() and not connects() and connects_inside():  # the server may have ended in between
         raise LabTimeout(
             f"the server runs, but this machine can't connect to it: a firewall or a fault drops {lab.state.block} on the link "
             f"{lab.layout.access_link}. Allow that link (see `nft list ruleset`), or create the lab with another lab.subnet"

@@ -27,14 +27,14 @@ def addresses(file: Path | None, name: str | None, output: str) -> None:
     """Show the addresses of a lab's nodes, hosts and routers. Example: moorings addresses -f two-racks"""
     from moorings_core.base.terminal.output import Row, show
     from moorings_core.base.terminal.progress import say
-    from moorings_core.config import load_text, read
+    from moorings_core.config import load_text, read_valid
     from moorings_labs import layout
     from moorings_labs.lab import find_lab
     from moorings_labs.lifecycle import preflight
     from moorings_labs.networking import network
     from moorings_labs.topology import derivation, listing
 
-    config = load_text(read(file) if file else "", str(file))
+    config = load_text(read_valid(file) if file else "", str(file))
     if file and not any(map(is_given, ("lab", "name", "kubeconfig_file", "context_name"))):
         name = None  # as in `up`, the file goes before KUBECONFIG
     name = lab_argument.for_up(name, config.name)[0] if file else lab_argument.resolve(name)

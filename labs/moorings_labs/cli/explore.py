@@ -17,6 +17,8 @@ from moorings_core.cli.cluster_file_argument import ClusterFile
 from moorings_core.cli.option_types import Seconds
 from moorings_core.cli.options import TEXT_OUTPUT
 
+from .kubernetes_option import KUBERNETES
+
 if TYPE_CHECKING:
     from moorings_labs.explore.results import Report
 
@@ -24,6 +26,10 @@ STDOUT = 1
 STDERR = 2
 WEEK = 7 * 86400
 FILE = click.Path(dir_okay=False, path_type=Path)
+
+
+def _durations(context: click.Context, parameter: click.Parameter, text: str | None) -> tuple[float, ...]:
+    return () if text is None else tuple(Seconds(0, WEEK).convert(word.strip(), parameter, context) for word in text.split(","))
 
 
 @click.command()
@@ -35,12 +41,15 @@ FILE = click.Path(dir_okay=False, path_type=Path)
 @click.option("--only", multiple=True, metavar="KIND", help="draw only these kinds or groups of steps; can be repeated")
 @click.option("--skip", multiple=True, metavar="KIND", help="leave out these kinds or groups of steps; can be repeated")
 @click.option("--target", "targets", multiple=True, metavar="PATTERN", help="aim only at targets such as sts/db or node-*; can be repeated")
-@click.option("--ignore", multiple=True, metavar="JUDGE", help="turn a built-in judge off; can be repeated")
+@click.option("--durations", callback=_durations, metavar="TIMES", help="how long steps last, such as 2s,30s,90s; default: 1s to 45s")
+@click.option("--keep-going", is_flag=True, help="go on after a finding, to look for other broken promises")
+@click.option("--ignore", multiple=True, metavar="JUDGE", help="turn a built-in judge or one of your checks off; can be repeated")
 @click.option("--recovery", type=Seconds(1, 3600), default="60s", show_default=True, help="how long the lab may take to recover")
 @click.option("--shrink-for", type=Seconds(0, WEEK), default="10m", show_default=True, help="stop shrinking a finding after this time")
 @click.option("--repeat", type=click.IntRange(0, 100), default=5, show_default=True, help="how often to replay the shrunk finding")
 @click.option("--results", type=click.Path(file_okay=False, path_type=Path), help="where findings are saved; default: here")
 @click.option("--junit", type=FILE, help="also write the result to this file as JUnit XML")
+@KUBERNETES
 @TEXT_OUTPUT
 def explore(
     file: Path | None,
@@ -58,10 +67,13 @@ def explore(
     results: Path | None,
     junit: Path | None,
     output: str,
+    durations: tuple[float, ...] = (),
+    keep_going: bool = False,
+    kubernetes: str | None = None,
 ) -> None:
     """Search for faults and operations that break your application or the cluster, and shrink a finding to a short test.
 
-    It creates and removes its own labs. Exit code 1: a finding; 3: the machine was too overloaded to tell.
+    It creates and removes its own labs. Exit code 1: a finding; 3: the machine was too overloaded to tell, or a checker gave up.
 
     Example: moorings explore -f cluster.yaml --check checks.py --for 20m --seed 7
     """
@@ -82,7 +94,7 @@ def explore(
         junit.write_text("")  # fails before a lab starts, and leaves no earlier result to a search that is killed
     try:
         settings = Settings(
-            cluster=_cluster(file),
+            cluster=_cluster(file, kubernetes),
             checks=checks,
             seed=report.seed,
             seconds=seconds,
@@ -93,6 +105,8 @@ def explore(
             shrink_seconds=shrink_for,
             repeats=repeat,
             max_rounds=rounds,
+            durations=durations,
+            keeps_going=keep_going,
         )
         with ended_by_signals(), _stdout_on_stderr():
             Search(settings, report, lambda text: say("\n".join(map(printable, text.splitlines())))).run()
@@ -117,10 +131,12 @@ def _stdout_on_stderr() -> Iterator[None]:
         os.close(saved)
 
 
-def _cluster(file: Path | None) -> Path | str:
-    from moorings_core.config import read
+def _cluster(file: Path | None, kubernetes: str | None) -> Path | str:
+    from moorings_core.config import lab_kubernetes, read
     from moorings_core.config.lab_manifests import with_absolute_manifests
 
+    if kubernetes is not None:
+        return lab_kubernetes.with_version(with_absolute_manifests(read(file), file) if file else "", kubernetes, str(file))
     if file is None:
         return ""
     return with_absolute_manifests(read(file), file) if file == Path("-") else file

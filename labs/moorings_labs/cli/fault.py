@@ -26,9 +26,10 @@ NETWORK_KINDS = (
 )
 SECTIONS = {
     "Faults of the network": NETWORK_KINDS,
-    "Faults of pods, nodes and disks": ("kill", "freeze", "memory", "clock", "power-cut", "disk-full", "io-error", "slow-disk"),
+    "Faults of pods, nodes and disks": ("kill", "freeze", "memory", "cpu", "clock", "power-cut", "disk-full", "io-error", "slow-disk"),
+    "Faults of files": ("bit-flip", "truncate"),
     "Faults of the lab's cloud": ("preempt", "zone-down", "quota", "deny", "throttle"),
-    "Faults of moorings' own internals": ("truncate", "flush"),
+    "Faults of moorings' own internals": ("flush",),
 }
 KINDS = tuple(kind for kinds in SECTIONS.values() for kind in kinds)
 _WHOLE_TYPES: dict[str, type] = {"": click.IntRange, "%": WholePercent, "s": WholeSeconds}
@@ -94,7 +95,7 @@ def _target(text: str, name: str | None, *, is_of_cloud: bool = False) -> tuple[
 
 def _inject(kind: str, node_name: str, name: str | None, dry_run: bool = False, output: str = "text", **values: object) -> None:
     from moorings_core.base.terminal.progress import say
-    from moorings_labs.faults import cloud, flushing, injection, listing, planning, processes
+    from moorings_labs.faults import cloud, file_damage, flushing, injection, listing, planning, processes
 
     given = {option: value for option, value in values.items() if value is not None}
     try:
@@ -108,6 +109,8 @@ def _inject(kind: str, node_name: str, name: str | None, dry_run: bool = False, 
         click.echo(record.id)
         if caveat := listing.caveat(lab, record):
             say(f"note: {caveat}")
+    elif kind != "flush" and (record := planning.plan(lab, replace(request, target=target))).pods:
+        file_damage.show(lab, record, preview)
     elif kind == "truncate":
         processes.truncate(lab, target, request.options.program, request.options.file, dry_run=True, preview=preview)
     else:
@@ -126,7 +129,7 @@ def _verb(kind: str, description: str, example: str, *, has_dry_run: bool = Fals
 
 
 kill = _verb("kill", "Power nodes off, or kill -9 a program or pods. The program or pods then restart.", "node-1 --program agent")
-power_cut = _verb("power-cut", "Cut the power of nodes that have a disk. Unsynced data is lost.", "node-1")
+power_cut = _verb("power-cut", "Cut the power of nodes with a disk, or of the nodes of pods. Unsynced data is lost.", "node-1")
 freeze = _verb("freeze", "Freeze a program, pods, or nodes with their pods.", "server")
 partition = _verb("partition", "Isolate a target from the network. A component is isolated from its clients.", "node-1 --peer server")
 loss = _verb("loss", "Drop packets at random.", "node-1 --percent 0.5")
@@ -141,14 +144,16 @@ link_down = _verb("link-down", "Take down a link, or all links of a target.", "s
 delay = _verb("delay", "Delay packets.", "app=db --delay 20ms --jitter 5ms")
 rate = _verb("rate", "Limit the bandwidth.", "node-1 --rate 1Mbit")
 mtu = _verb("mtu", "Lower the MTU of links.", "node-1 --mtu 1300")
-disk_full = _verb("disk-full", "Fail writes with ENOSPC. Pods' writes fail too if the node has a disk.", "server")
-io_error = _verb("io-error", "Fail writes with EIO. Pods' writes fail too if the node has a disk.", "node-1")
-slow_disk = _verb("slow-disk", "Slow down a node's disk, or the syncs of its programs.", "server --milliseconds 200")
-clock = _verb("clock", "Shift the clock of a node, but not of its pods. It needs libfaketime.", "node-1 --seconds -90")
+disk_full = _verb("disk-full", "Fail writes with ENOSPC, on a node or in one volume of pods.", "server")
+io_error = _verb("io-error", "Fail writes with EIO, on a node or in one volume of pods.", "node-1")
+slow_disk = _verb("slow-disk", "Slow down a node's disk, the syncs of its programs, or one volume of pods.", "server --milliseconds 200")
+clock = _verb("clock", "Shift the clock of pods, or that of a node's server and agent.", "sts/db --replica 0 --seconds -90")
+cpu = _verb("cpu", "Starve pods of CPU time.", "deploy/shop --percent 2")
+bit_flip = _verb("bit-flip", "Flip a bit in a file of pods. The damage is permanent.", "db-0 --file '/data/wal/*'", has_dry_run=True)
 memory = _verb("memory", "Limit nodes or pods to about their current memory use. Growth causes OOM kills.", "node-1")
 truncate = _verb(
     "truncate",
-    "Cut a state file to half its size, and kill its program. The damage is permanent.",
+    "Cut a file of pods, or a node's state file, to half its size. The damage is permanent.",
     "node-1 --program agent --file agent/cni/attachments.journal",
     has_dry_run=True,
 )

@@ -16,7 +16,7 @@ from .lab_argument import with_lab
 @click.option("-f", "--file", "file", type=ClusterFile(), help="draw this cluster file or example instead of a lab; needs no root")
 def graph(name: str | None, file: Path | None) -> None:
     """Print the topology of a lab or a cluster file as SVG. Example: moorings graph -f two-racks > racks.svg"""
-    from moorings_core.config import read
+    from moorings_core.config import read_valid
     from moorings_labs.lab import find_lab
     from moorings_labs.lifecycle import lab_lifecycle
     from moorings_labs.picture import drawing, scene
@@ -25,5 +25,7 @@ def graph(name: str | None, file: Path | None) -> None:
 
     if file and name:
         raise click.UsageError("name a lab or give --file, not both")
-    subject = scene.of_file(lab_lifecycle.check(read(file), str(file))) if file else scene.of_lab(find_lab(lab_argument.resolve(name)))
+    subject = (
+        scene.of_file(lab_lifecycle.check(read_valid(file), str(file))) if file else scene.of_lab(find_lab(lab_argument.resolve(name)))
+    )
     click.echo(drawing.document(subject), nl=False)

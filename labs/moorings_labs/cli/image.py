@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
@@ -18,6 +19,25 @@ if TYPE_CHECKING:
 @click.group(cls=Group)
 def image() -> None:
     """Bring your own images into a lab. Example: moorings image load web:dev"""
+
+
+@image.command()
+@click.argument("name", metavar="NAME:TAG")
+@click.argument("sources", nargs=-1, required=True, metavar="SOURCE...")
+@click.option("--to", "archive", required=True, type=click.Path(dir_okay=False, path_type=Path), help="the archive to write or replace")
+def build(name: str, sources: tuple[str, ...], archive: Path) -> None:
+    """Pack programs of this machine with their libraries and busybox into an image, without a container engine.
+
+    A SOURCE is a program, which goes into the image's PATH; a directory, which keeps its path; or SOURCE=/PATH/IN/THE/IMAGE.
+    An image has at most 2 GiB and 200,000 files. List the archive in `lab.images`.
+
+    Example: moorings image build redis:lab redis-server redis-cli --to redis.tar
+    """
+    from moorings_core.base.terminal.progress import say
+    from moorings_labs.image import program_image
+
+    count = program_image.build(name, sources, archive)
+    say(f"{archive} has {name}, with {count:,} files")
 
 
 @image.command()
@@ -46,6 +66,7 @@ def import_images(images: tuple[str, ...], name: str | None, output: str) -> Non
     images, name = image_arguments.words(images, name)
     lab = find_lab(lab_argument.resolve(name))
     lab_argument.announce_lab(lab.state.name)
+    lab.distribution.require("image load")
     done = asyncio.run(image_loading.load(lab, images))
     rows: list[Row] = [{"name": node, "state": "loaded" if loaded else "off"} for node, loaded in done.items()]
     show(output, {"archive": images[0], "images": list(images), "nodes": rows}, rows, ["name", "state"])

@@ -120,6 +120,7 @@ def server_data(lab: str) -> Path:
     from moorings_labs.lab import need_server, read_lab
 
     found = read_lab(lab)
+    found.distribution.require("backup")
     need_server(found)
     return found.layout.node_root(found.servers[0]) / "server"
 
@@ -142,6 +143,35 @@ def kubeconfig(lab: str | None) -> Path:
         raise NoSuchLab(f"{error}. For a cluster that is not a lab, pass --kubeconfig") from None
     need_server(found)
     return found.layout.kubeconfig
+
+
+def require_command(lab: str | None, command: str) -> None:
+    """Raise NeedsOwnCore if a lab's cluster lacks a command. A lab that is missing or unclear is left to the command."""
+    from moorings_core.ports.errors import MooringsError
+    from moorings_labs import layout
+    from moorings_labs.upstream import release
+
+    try:
+        name = resolve(lab)
+        if not (layout.root() / name / release.FILE).exists():  # reading a lab would slow every command down
+            return
+    except (MooringsError, OSError, click.UsageError):
+        return
+    from moorings_labs.lab import read_lab
+
+    read_lab(name).distribution.require(command)
+
+
+def with_its_kubernetes(name: str, text: str) -> str:
+    """Return a cluster file that names no Kubernetes with that of an existing lab, which `up --kubernetes` may have chosen."""
+    from moorings_core.config import lab_kubernetes
+    from moorings_core.config.yaml_reader import parse_document
+    from moorings_labs import layout
+
+    if layout.load(name) is None or lab_kubernetes.named_version(parse_document(text, "cluster.yaml")) is not None:
+        return text
+    own = lab_kubernetes.named_version(parse_document(layout.find(name).cluster_file.read_text(), "cluster.yaml"))
+    return lab_kubernetes.with_version(text, own) if own else text
 
 
 def default_parameters(lab: str | None, port: str, backend: str) -> dict[str, object]:
@@ -181,7 +211,7 @@ def site(lab: str | None, text: str, source: str) -> Site:
 
     entry.join_existing()
     name, _ = for_up(lab, lab_lifecycle.check(text, source).name)
-    text = rootless_limits.with_default_storage(text)
+    text = rootless_limits.with_default_storage(with_its_kubernetes(name, text))
     return whole_lab_site.site_of(name, like_options.completed(name, text), source)
 
 

@@ -15,7 +15,7 @@ from .lab_argument import with_lab_options
 @click.option("-f", "--follow", is_flag=True, help="keep printing new lines")
 @click.option("--tail", default=200, show_default=True, help="the number of recent lines to show")
 def logs(what: str, name: str | None, follow: bool, tail: int) -> None:
-    """Show the logs of a node (all its programs) or of a component (server, agent, containerd, etcd, init, egress, cloud).
+    """Show the logs of a node (all its programs) or of one program, such as server, agent, containerd, etcd, kubelet or scheduler.
 
     Example: moorings logs node-1
     """

@@ -16,6 +16,7 @@ from moorings_core.base.terminal.signals import ended_by_signals
 from moorings_core.cli.cluster_file_argument import ClusterFile
 from moorings_core.cli.options import WAIT
 
+from .kubernetes_option import KUBERNETES
 from .lab_argument import with_lab_argument
 
 if TYPE_CHECKING:
@@ -54,6 +55,7 @@ if TYPE_CHECKING:
     show_default=True,
     help="where a new lab that fails to start leaves its logs and objects",
 )
+@KUBERNETES
 def up(
     file: Path | None,
     name: str | None,
@@ -66,6 +68,7 @@ def up(
     empty: bool = False,
     hosts: int | None = None,
     failures: Path | None = None,
+    kubernetes: str | None = None,
 ) -> None:
     """Create a lab, or complete an existing one. After a reboot, `moorings up LAB` starts all of its nodes.
 
@@ -94,15 +97,18 @@ def up(
     if file is None:
         _refuse_file_as_name(click.get_current_context().params.get("lab") or "")
     text = read(file) if file else ""
-    config = lab_lifecycle.check(text, str(file or "cluster.yaml"))
+    config = lab_lifecycle.check(_with_version(text, kubernetes, str(file)), str(file or "cluster.yaml"))
     entry.join()
     entry.join_existing()
-    doctor.require(doctor.NEEDED)
+    doctor.require(doctor.BEFORE_UP)
     name, unnamed = lab_argument.for_up(name, config.name)
     if file is None and layout.load(name) is not None:
         text = layout.find(name).cluster_file.read_text()  # a lab that is there stays as it is
     elif file is None and name in lab_argument.topologies():
         click.echo(f"note: this creates the default lab under the name {name}; the example is `moorings up -f {name}`", err=True)
+    elif layout.load(name) is not None:
+        _refuse_empty_file(name, text, str(file))
+    text = lab_argument.with_its_kubernetes(name, text) if kubernetes is None else _with_version(text, kubernetes, str(file))
     blueprint = like_options.blueprint(name, text, config if file else None, like, empty=empty, hosts=hosts or 0)
     text = blueprint.text if blueprint else rootless_limits.with_default_storage(text)
     preflight.check(name, text, str(file or "cluster.yaml"))
@@ -121,6 +127,7 @@ def up(
             finally:
                 if begun and not retain and layout.load(name) is not None:
                     _undo(name)
+                    _without_hint_at_logs(error)
             raise
     if not begun:
         from moorings_labs.faults import keeper_process
@@ -134,6 +141,12 @@ def up(
     gc.freeze()  # the process is about to end, and its last collections would visit every imported object
 
 
+def _with_version(text: str, version: str | None, source: str) -> str:
+    from moorings_core.config import lab_kubernetes
+
+    return text if version is None else lab_kubernetes.with_version(text, version, source)
+
+
 def _published(ports: tuple[str, ...]) -> list[PublishedPort]:
     from moorings_core.config import published_ports
 
@@ -141,6 +154,19 @@ def _published(ports: tuple[str, ...]) -> list[PublishedPort]:
         return [published_ports.parse(port) for port in ports]
     except ValueError as error:
         raise click.UsageError(f"--port: {error}") from error
+
+
+def _refuse_empty_file(name: str, text: str, source: str) -> None:
+    """An empty file creates the default lab, and may be given again for that lab. It must not reset any other."""
+    from moorings_core.config import ConfigError, require_document, with_lab
+    from moorings_labs import layout
+    from moorings_labs.lifecycle import lab_site, rootless_limits
+
+    try:
+        require_document(text, source)
+    except ConfigError:
+        if lab_site.planned_changes(layout.find(name), with_lab(rootless_limits.with_default_storage(text))):
+            raise
 
 
 def _refuse_file_as_name(word: str) -> None:
@@ -178,6 +204,13 @@ def _save_failure(name: str, root: Path, started: float, error: Exception) -> No
         say("the lab's logs and objects are saved: " + "\n".join(failure_folder.write(root.absolute(), [name], failure)))
     except Exception as problem:  # it would hide why `up` failed
         say(f"the folder in {root} is incomplete: {problem}")
+
+
+def _without_hint_at_logs(error: BaseException) -> None:
+    """They have gone with the lab."""
+    text, hint, _ = str(error).partition("\nNext: moorings logs ")
+    if hint and len(error.args) == 1:
+        error.args = (f"{text}\nNext: run `up` with --retain, and then `moorings logs`",)
 
 
 def _undo(name: str) -> None:

@@ -30,7 +30,7 @@ from moorings_core.client.resources import (
 )
 from moorings_core.config import passwords
 from moorings_core.ports.errors import MooringsError
-from moorings_labs import journal
+from moorings_labs import call_log, journal
 from moorings_labs.faults import records
 from moorings_labs.host import doctor
 from moorings_labs.instruments.loads import series
@@ -47,7 +47,18 @@ RESOURCES = (
 )  # fmt: skip
 """Their files are named without the group, and are written even if empty"""
 API_SECONDS = objects.API_SECONDS
-CONTENTS = ("cluster.yaml", "status.json", "doctor.txt", "faults.json", "timeline.html", "nodes", "objects", "network", "captures")
+CONTENTS = (
+    "cluster.yaml",
+    "status.json",
+    "doctor.txt",
+    "faults.json",
+    "timeline.html",
+    "nodes",
+    "objects",
+    "network",
+    "captures",
+    call_log.FILE,
+)
 
 
 class NotExported(MooringsError):
@@ -119,7 +130,8 @@ def _files(lab: Lab, target: Path, problems: list[str]) -> None:
     for root in sorted(lab.layout.root.glob("nodes/*")):
         with _reported(f"logs of {root.name}", problems):
             _copy(root.glob("logs/*.log"), root / "logs", target / "nodes" / root.name)
-            _copy(root.glob("agent/logs/*/*/*.log*"), root / "agent" / "logs", target / "nodes" / root.name / "pods")
+            pod_logs = root / lab.distribution.pod_logs
+            _copy(pod_logs.glob("*/*/*.log*"), pod_logs, target / "nodes" / root.name / "pods")
 
 
 def _copy(files: Iterable[Path], root: Path, target: Path) -> None:
@@ -149,8 +161,12 @@ def _timeline(lab: Lab, collections: objects.Collections, target: Path, failure:
         faults = [fault for fault in faults if (fault.ended or now) >= failure.started]
         subject = replace(subject, faults=faults)
     _write(target / "faults.json", json.dumps([asdict(fault) for fault in faults], indent=2))
+    calls = call_log.read(lab.layout, failure.started if failure else 0)
+    if calls:
+        _copy([lab.layout.root / call_log.FILE], lab.layout.root, target)
     entries = [
         *timeline_entries.of_faults(faults, now),
+        *timeline_entries.of_calls(calls),
         *timeline_entries.of_journal(journal.read(lab.layout)),
         *timeline_entries.of_objects(subject, now),
         *timeline_entries.of_logs(target.glob("nodes/*/*.log")),

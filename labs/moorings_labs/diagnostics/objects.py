@@ -20,6 +20,7 @@ from moorings_core.kubernetes.store import active_store, encryption, sqlite
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object, Resource
 from moorings_labs.lab import Lab, LabError
+from moorings_labs.node import etcd_member
 from moorings_labs.picture.scene import collection_name
 
 API_SECONDS = 10.0
@@ -95,6 +96,8 @@ async def _from_api(lab: Lab, problems: list[str]) -> Collections:
 
 def _from_disk(lab: Lab) -> Collections:
     """Read a copy: opening the store itself would replay its log, or wait for the locks of a frozen server."""
+    if etcd_member.is_wanted(lab.config):
+        raise LabError("the store etcd can't be read without a server")
     data = lab.layout.node_root(lab.server) / "server"
     store = active_store.load(data, lab.config.server.store)
     if store.backend != "sqlite":

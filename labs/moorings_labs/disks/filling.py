@@ -42,13 +42,13 @@ class Filler:
                 except OSError as error:
                     if error.errno not in GONE_OR_FULL:
                         raise
-            _reserve(root, everything=True)
+            reserve(root, everything=True)
 
     def _fill_volume(self, mount: Mount) -> None:
         if mount.id not in self._files:
             with volumes.opened(self._disk, mount) as root:
                 if mount.fs_type == "ext4":
-                    _reserve(root, everything=True)
+                    reserve(root, everything=True)
                     return
                 self._files[mount.id] = os.open(".", os.O_TMPFILE | os.O_WRONLY, 0o600, dir_fd=root)
         _grow(self._files[mount.id])
@@ -63,10 +63,11 @@ def give_back(disk: Disk) -> None:
                 with suppress(OSError):  # unmounted meanwhile
                     roots.append(stack.enter_context(volumes.opened(disk, mount)))
         for root in roots:
-            _reserve(root, everything=False)
+            reserve(root, everything=False)
 
 
-def _reserve(root: int, *, everything: bool) -> None:
+def reserve(root: int, *, everything: bool) -> None:
+    """Have the ext4 of a descriptor keep all its blocks, or the usual few."""
     blocks = os.fstatvfs(root).f_blocks
     reserve = blocks if everything else min(int(blocks * USUAL_RESERVE_SHARE), USUAL_RESERVE_BLOCKS)
     Path("/sys/fs/ext4", block_devices.of_number(os.fstat(root).st_dev).name, "reserved_clusters").write_text(str(reserve))

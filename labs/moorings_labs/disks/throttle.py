@@ -10,6 +10,7 @@ from pathlib import Path
 
 from moorings_core.kernel import io_limits
 from moorings_labs.host import cgroups
+from moorings_labs.layout import Layout
 
 from .disk import Disk
 
@@ -20,7 +21,12 @@ V1_FILES = ("blkio.throttle.read_iops_device", "blkio.throttle.write_iops_device
 
 def group_of(disk: Disk) -> Path | None:
     """Return the node's cgroup that can limit I/O, if the machine has that controller."""
-    groups = [directory / disk.node for directory in cgroups.directories(disk.layout.cgroup)]
+    return group_at(disk.layout, disk.node)
+
+
+def group_at(layout: Layout, path: str) -> Path | None:
+    """Return the same for any cgroup below the lab's."""
+    groups = [directory / path for directory in cgroups.directories(layout.cgroup)]
     return next((group for group in groups if (group / "io.max").exists() or (group / V1_FILES[0]).exists()), None)
 
 
@@ -28,15 +34,19 @@ def limit(disk: Disk, milliseconds: int) -> None:
     """Allow one read and one write in so many milliseconds; 0: any number."""
     group = group_of(disk)
     loop = disk.loop()
-    if group is None or loop is None:
-        return
+    if group and loop:
+        limit_device(group, loop.path, milliseconds)
+
+
+def limit_device(group: Path, device: str, milliseconds: int) -> None:
+    """Do the same for any cgroup and device."""
     rate = round(1000 / milliseconds) if milliseconds else 0
     if (group / "io.max").exists():
         limits = {"riops": rate, "wiops": rate} if rate else {}
-        if io_limits.limits(group, loop.path) != limits:
-            io_limits.limit(group, loop.path, limits)
+        if io_limits.limits(group, device) != limits:
+            io_limits.limit(group, device, limits)
         return
-    number = os.stat(loop.path).st_rdev
+    number = os.stat(device).st_rdev
     for directory, _, _ in os.walk(group):
         for name in V1_FILES:
             _limit_v1(Path(directory, name), f"{os.major(number)}:{os.minor(number)}", rate)

@@ -4,7 +4,6 @@ import asyncio
 import hashlib
 import json
 import os
-import socket
 from pathlib import Path
 
 from moorings_core.base import atomic_files
@@ -103,9 +102,4 @@ async def restart_runtimes(lab: Lab, timeout: float) -> None:
 async def _restart(plan: NodePlan, mark: bytes, timeout: float) -> None:
     pid = node_processes.program_of(plan.layout, plan.node.name, "containerd")
     if pid and mark not in node_processes.environment(pid):
-        await program_restart.restart(plan.layout, plan.node.name, "containerd", timeout, lambda: _accepts(plan.socket))
-
-
-def _accepts(path: Path) -> bool:
-    with socket.socket(socket.AF_UNIX) as client:
-        return client.connect_ex(str(path)) == 0
+        await program_restart.restart(plan.layout, plan.node.name, "containerd", timeout, plan.is_runtime_listening)

@@ -20,9 +20,14 @@ def problem(program: Path) -> str:
     """Return why no image can be built from a busybox, or ""."""
     if not program.exists():
         return f"busybox is not installed ({host_packages.hint('busybox-static')})"
-    if missing := re.findall(r"(\S+) => not found", _linkage(program)):
+    if missing := missing_libraries(program):
         return f"{program} is not static, and its libraries are missing: {', '.join(missing)}"
     return ""
+
+
+def missing_libraries(program: Path) -> list[str]:
+    """Return the names of the libraries that a program needs, and this machine lacks."""
+    return re.findall(r"(\S+) => not found", _linkage(program))
 
 
 def libraries(program: Path, *plugins: Path) -> dict[str, Path]:

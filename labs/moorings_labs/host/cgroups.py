@@ -15,13 +15,15 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from moorings_core.kernel import cgroup_tree
 from moorings_core.kernel.pid_limit import pid_limit
 from moorings_labs.rootless import mode as rootless
 
 from . import netns_exec
 
-ROOT = Path("/sys/fs/cgroup")
+ROOT = cgroup_tree.ROOT
 SYSTEM = "system"
+MACHINE = "machine"
 CPU_PERIOD = 100_000
 # CPU shares (v1) and weight (v2) of a group, and the factor for a group with priority
 SHARES = 1024
@@ -47,13 +49,22 @@ def make(lab: str, node: str, cpu: float = 0, memory: int = 0, *, first: bool = 
     found: list[Path] = []
     for hierarchy in _hierarchies():
         for group in (hierarchy / lab, hierarchy / lab / node, hierarchy / lab / node / SYSTEM):
-            _delegate(group.parent)
+            cgroup_tree.delegate(group.parent)
             group.mkdir(parents=True, exist_ok=True)
             _inherit(group)
         _write(hierarchy / lab, {"pids.max": str(int(pid_limit() * PID_SHARE))})
         _limit(hierarchy / lab / node, cpu, memory, first=first)
         found.append(hierarchy / lab / node / SYSTEM)
     return found
+
+
+def problem() -> str:
+    """Return why nodes can't get cgroups here, or "". Labs without root can do without them."""
+    if rootless.is_active():
+        return ""
+    with suppress(PermissionError):  # the check of the rights reports it
+        netns_exec.restore_cgroups()
+    return cgroup_tree.local_problem()
 
 
 def weigh(lab: str, factor: int) -> None:
@@ -65,7 +76,7 @@ def weigh(lab: str, factor: int) -> None:
 def make_root(lab: str, node: str) -> dict[Path, Path]:
     """Create the group that a bare machine takes for the root, with `system` in it; return it by hierarchy."""
     make(lab, node)
-    roots = {hierarchy: hierarchy / lab / node / "machine" for hierarchy in _hierarchies()}
+    roots = {hierarchy: hierarchy / lab / node / MACHINE for hierarchy in _hierarchies()}
     for root in roots.values():
         _clear(root)  # on v2 no process can join a group that has delegated its controllers
         for group in (root, root / SYSTEM):
@@ -225,15 +236,6 @@ def _hierarchies() -> list[Path]:
     return sorted({path.resolve() for path in ROOT.iterdir() if path.is_dir()})
 
 
-def _delegate(group: Path) -> None:
-    """Let the groups below be counted by everything that this one is counted by (v2)."""
-    control = group / "cgroup.subtree_control"
-    if control.exists():
-        wanted = set((group / "cgroup.controllers").read_text().split()) - set(control.read_text().split())
-        for controller in sorted(wanted):
-            control.write_text(f"+{controller}")
-
-
 def _inherit(group: Path) -> None:
     """A fresh cpuset of v1 has neither cores nor memory, and no process can join it."""
     for name in ("cpuset.cpus", "cpuset.mems"):
@@ -251,7 +253,13 @@ def _limit(group: Path, cpu: float, memory: int, *, first: bool) -> None:
         "memory.limit_in_bytes": str(memory or ""),
         "memory.max": str(memory or ""),
     }
-    _write(group, limits)
+    try:
+        _write(group, limits)
+    except OSError as error:
+        if error.errno != errno.EINVAL or not cpu:
+            raise
+        advice = "give the node less, or the container that runs the lab more"
+        raise cgroup_tree.CgroupError(f"{group}: the kernel refuses a limit of {cpu:g} CPUs: {advice}") from error
 
 
 def _remove(directory: str | Path) -> bool:

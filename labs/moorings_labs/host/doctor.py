@@ -1,4 +1,5 @@
-"""`moorings doctor`: checks this machine's prerequisites and the features that depend on them. Checks leave nothing behind.
+"""`moorings doctor`: checks this machine's prerequisites and the features that depend on them. Checks leave nothing behind,
+except that a container's own processes stay in the cgroup to which `cgroup_tree.delegate` has moved them.
 
 `examine` runs checks side by side; `need` raises the first thing without which a lab cannot run, in one sentence.
 """
@@ -18,11 +19,13 @@ from importlib.util import find_spec
 from pathlib import Path
 
 from moorings_core.base import extras, programs
+from moorings_core.clusters.trials import container, rules
 from moorings_core.config.backends import check, installed, load
 from moorings_core.config.needs import DeclaredNeed, all_needs, real_root_for
 from moorings_core.config.parameters import declaration
-from moorings_core.kernel import filesystems, packet_filter
+from moorings_core.kernel import cgroup_tree, filesystems, packet_filter
 from moorings_core.ports import findings
+from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.findings import Verdict
 from moorings_core.ports.needs import Need
@@ -32,13 +35,11 @@ from moorings_labs.ceph import daemons as ceph_daemons
 from moorings_labs.links import shaper
 from moorings_labs.rootless import mode as rootless
 
-from . import busybox, host_packages, kubectl_program, snapshotter
+from . import busybox, cgroups, host_packages, inotify_limits, kubectl_program, oci_runtime, room, snapshotter
 
 Probe = Callable[[], str]
 """Returns "" where the thing is there, else what is wrong with it."""
 CAPABILITY = {"CAP_NET_ADMIN": 12, "CAP_SYS_ADMIN": 21, "CAP_SYS_RESOURCE": 24}
-INOTIFY_EACH = 4
-NODES = 4
 PROBE_SECONDS = 10.0
 VERDICTS = {Verdict.OK: "ok", Verdict.WARNING: "missing", Verdict.FAILED: "FAILED"}
 FAKETIME_PLACES = ("lib/*/faketime", "lib*/faketime", "local/lib/faketime")
@@ -66,6 +67,8 @@ class Check:
     extra: str = ""
     setup: Sequence[str] = ()
     """Shell lines with which an administrator repairs a failure"""
+    is_last: bool = False
+    """Whether it runs after the others. BusyBox's modprobe does not wait for a module that another check is loading"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,8 +95,10 @@ class Finding:
 
 def examine(checks: Iterable[Check]) -> list[Finding]:
     """Try everything, in the order given."""
+    ordered = list(checks)
     with ThreadPoolExecutor(8) as pool:
-        return list(pool.map(lambda c: Finding(c.name, c.probe(), c.costs, c.needed), checks))
+        problems = list(pool.map(lambda c: "" if c.is_last else c.probe(), ordered))
+    return [Finding(c.name, c.probe() if c.is_last else problem, c.costs, c.needed) for c, problem in zip(ordered, problems, strict=True)]
 
 
 def require(checks: Sequence[Check]) -> None:
@@ -237,6 +242,38 @@ def capability(name: str) -> str:
     return "" if int(bounding, 16) >> CAPABILITY[name] & 1 else f"{name} is not available to this process"
 
 
+def _right(name: str) -> str:
+    problem = capability(name)
+    return f"{problem}: {cgroup_tree.PRIVILEGED}" if problem and os.geteuid() == 0 else problem
+
+
+def lacking_rights() -> str:
+    """Return why this process can't try what a lab does, or "". Without the rights, a refusal says nothing about the kernel."""
+    if os.geteuid():
+        return "only root can check this: try sudo"
+    missing = next((name for name in ("CAP_SYS_ADMIN", "CAP_NET_ADMIN") if capability(name)), "")
+    return missing and f"it can't be checked without {missing}"
+
+
+def rules_check(config: ClusterConfig) -> Check:
+    """Return the check that writes the rules of a cluster's backends."""
+
+    def problem() -> str:
+        return lacking_rights() or rules.problem(rules.trials_of(config))
+
+    return Check("rules", problem, "pod networks and Services", needed=True, is_last=True)
+
+
+def _container() -> str:
+    if reason := lacking_rights() or (cgroups.problem() and "it can't be checked without cgroups"):
+        return reason
+    try:
+        runtime = oci_runtime.program()
+    except (oci_runtime.NoOciRuntime, FileNotFoundError):
+        return "it can't be checked without containerd and runc"
+    return container.problem(runtime, hidden=oci_runtime.hidden(), has_cgroups=not rootless.lacks_cgroups())
+
+
 def _root() -> str:
     return "" if os.geteuid() == 0 else "you are not root (try sudo)"
 
@@ -266,6 +303,10 @@ def _sctp() -> str:
     return ""
 
 
+def _sshd() -> str:
+    return next((f"{name} is not installed" for name in ("sshd", "ssh", "sudo") if not programs.find(name)), "")
+
+
 def _libpcap() -> str:
     return "" if packet_filter.is_available() else "libpcap is not installed"
 
@@ -274,12 +315,7 @@ def _shaping() -> str:
     try:
         return shaper.missing()
     except PermissionError:
-        return "only root can check this: try sudo"
-
-
-def _inotify() -> str:
-    limit = int(Path("/proc/sys/fs/inotify/max_user_instances").read_text())
-    return "" if limit >= INOTIFY_EACH * NODES else f"fs.inotify.max_user_instances is {limit}"
+        return lacking_rights() or f"it can't be checked: {cgroup_tree.PRIVILEGED}"
 
 
 def _loadable(module: str) -> bool:
@@ -300,16 +336,18 @@ def _try(command: list[str], problem: str) -> str:
         return f"{command[0]} is not installed"
     except programs.ProgramTimeout:
         return f"{' '.join(command)} does not end"
-    if done.returncode and inner and os.geteuid():
-        return "only root can check this: try sudo"
+    if done.returncode and inner and (reason := lacking_rights()):
+        return reason
     return "" if done.returncode == 0 else f"{problem} ({' '.join(done.stderr.split()) or 'no reason given'})"
 
 
 NODE = "labs and nodes"
 NEEDED = (
     Check("root", _root, NODE, True),
-    Check("CAP_SYS_ADMIN", partial(capability, "CAP_SYS_ADMIN"), NODE, True),
-    Check("CAP_NET_ADMIN", partial(capability, "CAP_NET_ADMIN"), NODE, True),
+    Check("CAP_SYS_ADMIN", partial(_right, "CAP_SYS_ADMIN"), NODE, True),
+    Check("CAP_NET_ADMIN", partial(_right, "CAP_NET_ADMIN"), NODE, True),
+    Check("cgroups", cgroups.problem, "pods", True),
+    Check("room", room.problem, NODE, True),
     _program_check("containerd", "containerd", "pods", True),
     _program_check("runc", "runc", "pods", True),
     Check("/etc/hosts", partial(_path, "/etc/hosts"), "pods (containerd copies it into each)", True),
@@ -328,7 +366,11 @@ NEEDED = (
         "nf_tables", _nftables, "services and masquerade (proxy backend nftables)", True, partial(_package_if_missing, "nft", "nftables")
     ),
     Check("overlay", partial(file_system, "overlay"), "container root file systems", True),
+    Check("container", _container, "pods", True),
+    rules_check(ClusterConfig()),
 )
+BEFORE_UP = tuple(check for check in NEEDED if not check.is_last)
+"""`up` tries the rules only if its nodes are late: see `lifecycle.machine_watch`"""
 LAB_FEATURES = (
     Check(
         "kubectl", lambda: "" if kubectl_program.find() else "kubectl is not installed", "the demo, the pytest fixtures", extra="kubectl"
@@ -336,6 +378,7 @@ LAB_FEATURES = (
     _program_check("slirp4netns", "slirp4netns", "open labs: registries, DNS and the LAN"),
     Check("tun", partial(_path, "/dev/net/tun"), "open labs: registries, DNS and the LAN"),
     _program_check("etcd", "etcd-server", "labs with several servers"),
+    Check("sshd", _sshd, "the hosts of `up --like metal` and `--empty`", packages=lambda: ["openssh-server", "sudo"]),
     Check("ceph", ceph_daemons.missing, "labs with the storage backend ceph or cephfs and no monitors"),
     Check("restic", _restic, "backups of volumes"),
     Check("link shaping", _shaping, "rate, delay and loss on links", packages=partial(_package_if_missing, "iptables", "iptables")),
@@ -347,7 +390,7 @@ LAB_FEATURES = (
     _program_check("crun", "crun", "faster starts of containers (runc takes twice as long)"),
     Check(
         "layers",
-        lambda: snapshotter.refusal(layout.root()),
+        lambda: (problem := snapshotter.refusal(layout.root())) and (lacking_rights() or problem),
         "overlayfs for containers, whose files are copied instead (MOORINGS_LAB_ROOT moves labs elsewhere)",
     ),
     Check("reflink", lambda: reflink(layout.root()), "snapshots and clones by storage backend image without a pool of its own"),
@@ -355,7 +398,7 @@ LAB_FEATURES = (
     Check("CAP_SYS_RESOURCE", partial(capability, "CAP_SYS_RESOURCE"), "OOM scores of containers below the node's own"),
     Check("sctp", _sctp, "SCTP sockets in pods (Services and policies for SCTP work without)"),
     Check("dummy", partial(link, "dummy"), "dummy links inside pods and nodes"),
-    Check("inotify", _inotify, "labs of more than four nodes"),
+    Check("inotify", inotify_limits.problem, "labs of more than about 60 pods", setup=inotify_limits.COMMANDS),
 )
 
 
@@ -402,3 +445,5 @@ def _addon(name: str) -> str:
 # For scripts of release 94d2a0b.
 Lacking = MissingRequirement
 need = require
+INOTIFY_EACH = 4
+NODES = 4

@@ -4,6 +4,7 @@ Reads only. A resource carries the id of the lab whose name or path it bears (""
 labs that are gone, `difference` finds everything that was added or removed between two calls, by any program.
 """
 
+import functools
 import os
 import re
 from collections.abc import Collection, Iterable, Iterator
@@ -136,6 +137,7 @@ def _loops(owner: Owner) -> Iterator[Resource]:
     So it does once a node's mounts are gone, and then the path no longer names the lab.
     """
     attached = {os.makedev(loop_devices.MAJOR, int(loop.path.removeprefix("/dev/loop"))): loop for loop in loop_devices.attached()}
+    existing = functools.cache(living)
     for loop in attached.values():
         name = f"{Path(loop.path).name} {_backing_file(loop)}"
         lowest = loop
@@ -144,7 +146,14 @@ def _loops(owner: Owner) -> Iterator[Resource]:
         lab = owner.of(name) or owner.of(_backing_file(lowest))
         if not lab and DELETED_VOLUME.search(name):
             lab = UNKNOWN_LAB
-        yield Resource("loop", name, lab)
+        is_foreign = lab and _is_out_of_sight(lowest) and lab not in existing()
+        yield Resource("loop", name, "" if is_foreign else lab)
+
+
+def _is_out_of_sight(loop: loop_devices.Loop) -> bool:
+    """Whether its file exists, but not here. A container and its host share the loop devices, and may use the same paths."""
+    file = _backing_file(loop)
+    return not file.endswith(" (deleted)") and not os.path.exists(file)
 
 
 def _backing_file(loop: loop_devices.Loop) -> str:

@@ -1,11 +1,14 @@
 """Detaches the loop devices of volumes, which outlive the namespaces of their node."""
 
+import os
 import tempfile
+from contextlib import suppress
 from pathlib import Path
 
 from moorings_core.kernel import device_mapper, loop_devices, mounts
 
 CLOUD_DISKS = "cloud-disks"
+DELETED = " (deleted)"
 XFS_MAGIC = b"XFSB"
 
 
@@ -19,12 +22,24 @@ def release(node_root: Path) -> None:
             _release_pool(pool)
 
 
+def release_deleted(node_root: Path) -> None:
+    """Detach the devices of a running node's deleted files. Once its mounts are gone, their paths no longer say whose they are."""
+    for attribute in Path("/sys/block").glob("loop*/loop/backing_file"):
+        with suppress(OSError):  # detached meanwhile
+            file = os.fsdecode(attribute.read_bytes()).removesuffix("\n")
+            if file.endswith(DELETED) and Path(file).is_relative_to(os.path.realpath(node_root)):
+                loop_devices.detach_if_backed_by(f"/dev/{attribute.parents[1].name}", file.removesuffix(DELETED))
+
+
 def _detach(file: Path) -> None:
-    """Detach a file's loop device, after the logical volumes and LUKS mappings on it."""
+    """Detach a file's loop devices, after the logical volumes and LUKS mappings on them. A killed driver may have left it a second."""
     identity = loop_devices.identity(file)
-    if loop := loop_devices.find(identity):
-        device_mapper.remove_holders(loop.path)
-        loop_devices.detach(identity)
+    for loop in loop_devices.attached():
+        if loop.backing == identity:
+            path = loop_devices.backing_path(loop.path)
+            device_mapper.remove_holders(loop.path)
+            loop_devices.detach(identity)
+            loop_devices.detach_if_backed_by(loop.path, path)
 
 
 def _release_pool(pool: loop_devices.Loop) -> None:

@@ -4,6 +4,7 @@ Importing images is what making nodes costs most (an archive read, unpacked and 
 """
 
 import hashlib
+import os
 import shutil
 import subprocess
 import tempfile
@@ -166,7 +167,8 @@ def _key() -> str:
 
 def _build(root: Path, work: Path, archive: Path) -> None:
     """Start containerd in a mount namespace of its own, import the archive, stop it."""
-    run = Path(tempfile.mkdtemp(prefix="moorings-"))
+    run = Path(tempfile.mkdtemp(prefix="moorings-golden-", dir="/run"))  # TMPDIR may be full, or too long for a socket's path
+    variables = {"PATH": os.environ.get("PATH", os.defpath), "TMPDIR": str(run)}
     disabled = ', "io.containerd.grpc.v1.cri"'
     places = {"root": root, "run": run, "state": run / "c", "cni": (work, work), "registries": work}
     more = {"restricted": "true", "pause": PAUSE, "disabled": disabled, "annotations": []}
@@ -176,13 +178,13 @@ def _build(root: Path, work: Path, archive: Path) -> None:
     with log.open("wb") as output:
         apart = ["setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--propagation", "private"]  # it must not outlive a killed `up`
         command = [*apart, "containerd", "--config", str(work / "containerd.toml")]
-        process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, umask=0o022)
+        process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, umask=0o022, env=variables)
     try:
         socket = run / "containerd.sock"
         _await_socket(socket, process, log)
         words = ["images", "import", "--snapshotter", snapshotter.snapshotter(), str(archive)]
         command = ["ctr", "--address", str(socket), "--namespace", "k8s.io", *words]
-        done = programs.run(command, timeout=60, check=False)
+        done = programs.run(command, timeout=60, check=False, env=variables)
         if done.returncode != 0:
             raise GoldenImageError(f"importing the base images failed: {done.stderr.strip()}")
     finally:

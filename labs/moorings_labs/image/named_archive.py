@@ -22,14 +22,18 @@ DOCKER_INDEX = "manifest.json"
 FULL_NAME = "io.containerd.image.name"
 REFERENCE = "org.opencontainers.image.ref.name"
 MAX_INDEX_BYTES = 4 << 20
+PINNED = re.compile(r"(?P<repository>[^@]+?)(:[-\w.]+)?(?P<digest>@sha256:[0-9a-f]{64})")
 
 
 def write(source: Path, target: Path, alias: str = "") -> list[str]:
     """Write the copy, and return its images' names. An image without a name gets that of the file. Raises ImageError, OSError.
 
     alias: the name that Podman was asked for. It saves `shop:1` as `localhost/shop:1`, and the copy has both.
+    Docker saves `shop@sha256:...` without any name (moby, tarexport/save.go), so the copy gets that one, without a tag as in containerd.
     """
     repository = "-".join(re.findall(r"[a-z0-9]+", source.resolve().name.partition(".")[0].lower())) or "image"
+    pinned = PINNED.fullmatch(alias)
+    unnamed = pinned["repository"] + pinned["digest"] if pinned else repository
     names: dict[str, list[str]] = {}
     try:
         with tarfile.open(target, "w") as archive:
@@ -37,7 +41,7 @@ def write(source: Path, target: Path, alias: str = "") -> list[str]:
                 place = member.name.removeprefix("./")
                 if content and place in (OCI_INDEX, DOCKER_INDEX):
                     index = json.loads(content.read(MAX_INDEX_BYTES))
-                    names[place] = _name_oci(index, repository) if place == OCI_INDEX else _name_docker(index, repository, alias)
+                    names[place] = _name_oci(index, repository, unnamed) if place == OCI_INDEX else _name_docker(index, unnamed, alias)
                     text = json.dumps(index).encode()
                     member.size = len(text)
                     content = io.BytesIO(text)
@@ -63,7 +67,7 @@ def _of_directory(path: Path) -> Iterator[tuple[tarfile.TarInfo, IO[bytes] | Non
             yield member, content
 
 
-def _name_oci(index: dict[str, Any], repository: str) -> list[str]:
+def _name_oci(index: dict[str, Any], repository: str, unnamed: str) -> list[str]:
     names = []
     images = index["manifests"]
     for image in images:
@@ -71,21 +75,23 @@ def _name_oci(index: dict[str, Any], repository: str) -> list[str]:
         name = annotations.get(FULL_NAME) or annotations.get(REFERENCE)
         if not name and len(images) > 1:
             continue  # such as a signature
-        if not name or set(name).isdisjoint("/:@"):
-            name = f"{repository}:{name or 'latest'}"
+        if not name:
+            name = unnamed
+        elif set(name).isdisjoint("/:@"):
+            name = f"{repository}:{name}"
         annotations[FULL_NAME] = canonical(name)
         names.append(canonical(name))
     return names
 
 
-def _name_docker(images: list[dict[str, Any]], repository: str, alias: str) -> list[str]:
+def _name_docker(images: list[dict[str, Any]], unnamed: str, alias: str) -> list[str]:
     names = []
     for image in images:
         tags = [canonical(tag) for tag in image.get("RepoTags") or ()]
         if alias and canonical(f"localhost/{alias}") in tags:
             tags.append(canonical(alias))
         if not tags and len(images) == 1:
-            tags.append(canonical(repository))
+            tags.append(canonical(unnamed))
         image["RepoTags"] = tags
         names += tags
     return names

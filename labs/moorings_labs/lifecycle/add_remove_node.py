@@ -20,6 +20,7 @@ from moorings_core.config import published_ports
 from moorings_core.config.topology_checks import placement_problem
 from moorings_core.ports.cluster import LabNode
 from moorings_core.ports.losses import Loss, LossKind, ObjectName, Waiver
+from moorings_core.swaps.node_needs import placement_with_needs
 from moorings_labs import platform_record
 from moorings_labs.disks import mounting, power
 from moorings_labs.disks.disk import Disk
@@ -118,7 +119,7 @@ async def remove(
         client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
         try:
             staying = [other for other in lab.config.lab.nodes if other.name != node]
-            planned = plan_removal(lab, node, await drain.read_placement(client, [node]), staying, waivers)
+            planned = plan_removal(lab, node, await placement_with_needs(client, [node]), staying, waivers)
             if not review.accepts(Plan(f"lab {name}", [planned], client.credentials.server)):
                 return
             if not plan.is_node:

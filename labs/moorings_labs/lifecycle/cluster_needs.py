@@ -1,6 +1,8 @@
 """Which of doctor's checks a cluster file depends on."""
 
+import os
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
@@ -12,17 +14,22 @@ from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_labs.egress import mode
 from moorings_labs.host import doctor
+from moorings_labs.layout import NameTaken
+from moorings_labs.networking import network
 from moorings_labs.node import etcd_member
+from moorings_labs.upstream import cache
 
-from . import lab_needs, preflight, rootless_limits
+from . import lab_needs, preflight, rootless_limits, upstream_addons
 
 
 def checks(text: str, source: str) -> list[doctor.Check]:
     """Return all checks, with those that the cluster file depends on marked as needed. Raises ConfigError where it can't be read."""
     load_text(text, source)
     text = rootless_limits.with_default_storage(text)
-    names = set(_needed_names(load_text(text, source)))
-    general = [replace(check, needed=check.needed or check.name in names) for check in doctor.CHECKS]
+    config = load_text(text, source)
+    names = set(_needed_names(config))
+    rules = doctor.rules_check(config)
+    general = [rules if check.name == rules.name else replace(check, needed=check.needed or check.name in names) for check in doctor.CHECKS]
     return [*general, doctor.Check("cluster file", partial(refusal, text, source), "labs from this file", needed=True)]
 
 
@@ -34,7 +41,9 @@ def _needed_names(config: ClusterConfig) -> Iterator[str]:
         yield "bird"
     if config.lab.simulation.stages:
         yield "stages"
-    if etcd_member.is_wanted(config):
+    if config.lab.kubernetes.upstream and len(config.lab.servers) > 1:
+        yield "haproxy"
+    if etcd_member.is_wanted(config) and cache.needs_installed_etcd(config.lab.kubernetes):
         yield "etcd"
     if lab_needs.has_own_ceph(config):
         yield "ceph"
@@ -47,10 +56,18 @@ def refusal(text: str, source: str) -> str:
     """Return why `up` would refuse a file, or "". That runs each backend's own check, so backends of other packages are covered."""
     try:
         rootless_limits.require(load_text(text, source))
+        if (config := load_text(text, source)).lab.kubernetes.upstream:
+            lab_needs.require_for_upstream(config.lab.kubernetes.upstream)
+            upstream_addons.require_room(config)
+            cache.require_obtainable(config.lab.kubernetes)
         load_stages(validate(text, source, preflight.machine()).config.lab.simulation.stages)
         preflight.check_topology(text, source)
+        if not config.lab.subnet:  # a range of its own may be in use by this very lab
+            with suppress(NameTaken):
+                preflight.choose(config.name, config, network.used())
     except MooringsError as error:
-        return "; ".join(str(error).splitlines())
+        is_for_rights = os.geteuid() == 0 and "can't work here" in str(error)
+        return (is_for_rights and doctor.lacking_rights()) or "; ".join(str(error).splitlines())
     return ""
 
 

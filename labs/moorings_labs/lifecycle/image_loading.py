@@ -75,7 +75,7 @@ def _receipt(plan: NodePlan, archive: StoredArchive) -> Path:
 
 def _import(plan: NodePlan, archive: StoredArchive, title: str) -> None:
     node = plan.node.name
-    if not poll(plan.socket.exists, patience.Deadline(CONTAINERD_SECONDS), POLL_SECONDS):
+    if not poll(plan.is_runtime_listening, patience.Deadline(CONTAINERD_SECONDS), POLL_SECONDS):
         raise LabTimeout(f"node {node}: cannot import {title}, as containerd is not running. Next: moorings logs {plan.layout.name}/{node}")
     words = ["images", "import", "--snapshotter", snapshotter.snapshotter(), "-"]
     command = [*node_namespaces.enter(plan.layout, node), "ctr", "--address", str(plan.socket), "--namespace", "k8s.io", *words]

@@ -20,7 +20,6 @@ from moorings_core.base.terminal.progress import say, step
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NODES
 from moorings_core.config import load_text, with_lab
-from moorings_core.config.cidr_checks import AGENT_PORT
 from moorings_core.config.storage_choice import is_cloud_disks
 from moorings_core.config.validation import validate
 from moorings_core.ports.backend import EXTERNAL_NAMES
@@ -39,7 +38,7 @@ from moorings_labs.disks.disk import Disk, disks_of
 from moorings_labs.egress import control as egress
 from moorings_labs.egress import settings as egress_settings
 from moorings_labs.egress.mode import is_forced_closed
-from moorings_labs.host import cgroups, leak_check, volume_loops
+from moorings_labs.host import cgroups, inotify_limits, leak_check, volume_loops
 from moorings_labs.image import golden_image
 from moorings_labs.lab import Lab, LabTimeout, find_lab, has_quorum, need_server, no_such_lab
 from moorings_labs.layout import DAEMON, FAULT_KEEPER, Layout
@@ -49,10 +48,13 @@ from moorings_labs.networking.load_balancer_pool import with_pools
 from moorings_labs.node import bytecode, identity, node_files, node_namespaces, node_overrides, node_processes
 from moorings_labs.node.node_files import NodePlan
 from moorings_labs.platform_record import Platform
+from moorings_labs.upstream import release
 
 from . import api_readiness, ceph_host, certificates, convergence, image_loading, lab_needs, name_validation, preflight, removal, routers
+from .exits import Exits
 from .lab_status import is_ready
 from .locks import faults_locked, locked, numbering
+from .machine_watch import unless_cut_off, unless_refused
 from .storage_readiness import poll_seconds, wait_for_storage
 
 POLL_SECONDS = 0.05
@@ -100,10 +102,13 @@ async def up(
             Layout(name, 0),
             port_publishing.check([*port_publishing.of_nodes(config.lab.nodes), *publish], [n.name for n in config.lab.nodes]),
         )
+    programs = await _upstream_programs(name, text, config, platform)
     with locked(name):
         if begun is not None and layouts.load(name) is None:
             begun(name)
         lab = _prepare(name, text, config, platform, unnamed=unnamed)
+        if programs:
+            release.save(lab.layout, programs)
         storage = load_text(with_pools(text, lab.layout)).storage if any(each.backend in CEPH for each in config.storage) else ()
         lab = await asyncio.to_thread(ceph_host.enlist, lab, storage)
         changed = replace(lab, config=node_overrides.apply(lab.layout, config))
@@ -127,9 +132,11 @@ async def up(
         with step("certificates and images"):
             if lab.servers:
                 await asyncio.to_thread(certificates.make, lab.layout, lab.state, config)
+                await asyncio.to_thread(lab.distribution.make_keys)
             prepared = await asyncio.to_thread(golden_image.directory)
+        inotify_limits.raise_low()
         with step("machines"):
-            await _start_machines(lab.plans, prepared)
+            await _start_machines(_with_flags_of(config, lab).plans, prepared)
         if not lab.servers:
             replace(lab.state, incomplete=False).save(lab.layout)
             return lab
@@ -141,20 +148,37 @@ async def up(
             with step("lab.images"):
                 await image_loading.load(lab, config.lab.images)
         with step("API"):
-            await api_readiness.wait(lab, lab.servers, timeout)
+            await unless_cut_off(api_readiness.wait(lab, lab.servers, timeout), lab)
         await ceph_host.provide(lab, storage)
         with step("nodes ready"):
-            await ready(lab, {plan.node.name for plan in lab.plans if plan.is_node}, timeout)
+            await unless_refused(ready(lab, {plan.node.name for plan in lab.plans if plan.is_node}, timeout), lab.config)
         lab = await _complete_cluster(lab, name, text, starting, timeout)
         replace(lab.state, incomplete=False).save(lab.layout)
         return lab
+
+
+async def _upstream_programs(name: str, text: str, config: ClusterConfig, platform: Platform | None) -> release.Release | None:
+    if not config.lab.kubernetes.upstream:
+        return None
+    from . import upstream_release
+
+    if layouts.load(name) is not None:
+        _require_changeable(find_lab(name), text)  # before a download that would be of no use
+    return upstream_release.provide(name, config, platform)
+
+
+def _with_flags_of(config: ClusterConfig, lab: Lab) -> Lab:
+    """The rest of a changed file is applied through the API, which a wrong flag may keep from starting."""
+    kubernetes = replace(lab.config.lab.kubernetes, flags=config.lab.kubernetes.flags)
+    return replace(lab, config=replace(lab.config, lab=replace(lab.config.lab, kubernetes=kubernetes)))
 
 
 async def _upgrade_running_nodes(lab: Lab, changed: Lab, running: Sequence[NodePlan], timeout: float) -> None:
     from . import upgrade
 
     await asyncio.to_thread(publish_ports, changed)  # an outdated forwarder has ended, and the restarts take a while
-    await upgrade.restart_outdated(lab, running, timeout)
+    if lab.distribution.has("restarts"):
+        await upgrade.restart_outdated(lab, running, timeout)
 
 
 async def _complete_cluster(lab: Lab, name: str, text: str, starting: list[str], timeout: float) -> Lab:
@@ -169,6 +193,10 @@ async def _complete_cluster(lab: Lab, name: str, text: str, starting: list[str],
         with step("simulated nodes"):
             await wait_for_simulated(lab, timeout)
     await convergence.of_pod_ranges(lab, starting, timeout)
+    if lab.state.incomplete and lab.config.lab.kubernetes.upstream:
+        from . import upstream_addons
+
+        await upstream_addons.deploy(lab, timeout)
     if lab.state.incomplete and lab.config.lab.manifests:
         from . import manifests
 
@@ -206,7 +234,10 @@ async def _change(lab: Lab, text: str, timeout: float) -> None:
 
     from .lab_site import LabSite
 
-    await apply(LabSite(lab, text), ApplyOptions(timeout), Review(write=say))
+    if lab.config.lab.kubernetes.backends:
+        await apply(LabSite(lab, text), ApplyOptions(timeout), Review(write=say))
+    else:
+        await LabSite(lab, text).apply_own_changes(timeout)
 
 
 def _removal_steps(layout: Layout, nodes: list[str]) -> list[PlanStep]:
@@ -279,6 +310,7 @@ async def provide_disk(plan: NodePlan) -> None:
 async def shut_down(lab: Lab, node: str, timeout: float) -> None:
     """Have a node end its pods gracefully, then power it off. Raises LabError, LabTimeout."""
     name = lab.plan(node).node.name
+    lab.distribution.require("node shutdown")
     if agent := node_processes.program_of(lab.layout, name, "agent"):
         os.kill(agent, signal.SIGPWR)
         deadline = patience.Deadline(timeout)
@@ -337,13 +369,16 @@ async def ready(lab: Lab, wanted: set[str], timeout: float) -> None:
     missing = wanted
     boots = {node: identity.boot_id(lab.layout, node) for node in wanted}
     serving: set[str] = set()
+    port = lab.distribution.ready_port
+    exits = Exits(lab, wanted)
     try:
         async with patience.timeout(timeout):
             while missing:
                 reported = wanted & await _ready_nodes(client, boots, is_external=lab.config.network.backend in EXTERNAL_NAMES)
                 # The nodes of an earlier release keep their boot ID, and the API may still have their Ready of before.
-                serving |= {node for node in reported - serving if node_processes.is_listening(lab.layout, node, "agent", AGENT_PORT)}
+                serving |= {node for node in reported - serving if node_processes.is_listening(lab.layout, node, "agent", port)}
                 missing = wanted - (reported & serving)
+                exits.require_few(missing)
                 await asyncio.sleep(poll_seconds(len(missing)) if missing else 0)
         if lab.config.network.backend in EXTERNAL_NAMES and wanted - await _ready_nodes(client, boots, is_external=False):
             say("network.backend is external: nodes become Ready once you have installed a CNI plugin")
@@ -354,9 +389,10 @@ async def ready(lab: Lab, wanted: set[str], timeout: float) -> None:
         await wait_for_storage(client, elsewhere, without_disks, lab.state.name)
     except TimeoutError:
         node = min(missing)
-        last = node_files.last_lines(lab.layout, node, "agent")
+        programs = dict.fromkeys((lab.distribution.node_program, "agent"))
+        last = "\n".join(f"its {name}'s last lines:\n{node_files.last_lines(lab.layout, node, name)}" for name in programs)
         hint = f"moorings logs {lab.state.name}/{node}"
-        raise LabTimeout(f"node {node} is not Ready after {timeout:g}s; its agent's last lines:\n{last}\nNext: {hint}") from None
+        raise LabTimeout(f"node {node} is not Ready after {timeout:g}s; {last}\nNext: {hint}") from None
     finally:
         await client.close()
 
@@ -397,12 +433,16 @@ def _prepare(name: str, text: str, config: ClusterConfig, platform: Platform | N
             state.save(layout)
         return find_lab(name)
     lab = find_lab(name)
+    _require_changeable(lab, text)
+    return lab
+
+
+def _require_changeable(lab: Lab, text: str) -> None:
     from moorings_core.clusters.apply.change_plan import require_possible  # here: a lab's first `up` changes no file
 
     from .lab_site import planned_changes
 
-    require_possible(planned_changes(lab.layout, with_pools(text, lab.layout)), name)
-    return lab
+    require_possible(planned_changes(lab.layout, with_pools(text, lab.layout)), lab.state.name)
 
 
 def _overrides(config: ClusterConfig, platform: Platform | None) -> node_overrides.NodeOverrides:
@@ -414,7 +454,7 @@ def _overrides(config: ClusterConfig, platform: Platform | None) -> node_overrid
 
 
 async def _start_machines(plans: Sequence[NodePlan], prepared: Path) -> None:
-    forked = {plan.node.name: plan for plan in plans if plan.is_node and not plan.is_server}
+    forked = {plan.node.name: plan for plan in plans if plan.is_node and not plan.is_server and not plan.launcher}
 
     async def fork() -> None:
         await asyncio.gather(*(asyncio.to_thread(_make_disk, plan, prepared) for plan in forked.values()))

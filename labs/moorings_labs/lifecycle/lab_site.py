@@ -12,7 +12,8 @@ from functools import partial
 
 from moorings_core.base import atomic_files
 from moorings_core.base.terminal.plans import PlanStep
-from moorings_core.base.terminal.progress import step
+from moorings_core.base.terminal.progress import say, step
+from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NODES
 from moorings_core.clusters.apply import change_plan
 from moorings_core.clusters.apply.change_plan import ApplyMethod, PlannedChange
@@ -26,6 +27,7 @@ from moorings_core.ports.cluster import ClusterConfig, LabNode
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import labels_of, name_of
 from moorings_core.ports.simulation import REAL_NODES
+from moorings_core.swaps.label_handover import LabelPatches, prepare_successors
 from moorings_labs import layout as layouts
 from moorings_labs import program_restart
 from moorings_labs.lab import Lab, find_lab
@@ -47,6 +49,15 @@ def planned_changes(layout: Layout, text: str) -> Sequence[PlannedChange]:
 def _last_applied(layout: Layout) -> str:
     former = layout.former_cluster_file  # left by an interrupted command of an earlier release
     return (former if former.exists() else layout.cluster_file).read_text()
+
+
+def _label_patches(changes: Sequence[PlannedChange]) -> LabelPatches:
+    patches: dict[str, dict[str, str | None]] = {}
+    for planned in changes:
+        if planned.method is ApplyMethod.OBJECT and planned.change.path.startswith("lab.nodes["):
+            node, labels = change_plan.labels(planned.change)
+            patches.setdefault(node, {}).update(labels)
+    return patches
 
 
 class LabSite(Site):
@@ -99,17 +110,28 @@ class LabSite(Site):
         deployment = [Step("manifests", partial(manifests.apply, replace(self.lab, config=self.wanted), paths, timeout))] if paths else []
         if images := [image for image in self.wanted.lab.images if image not in self.applied.images]:
             deployment.insert(0, Step("images", partial(self._load_images, images)))
-        return [*deployment, Step("lab" if has_own else "", partial(self.finish, client, changes))]
+        handover = Step("", partial(prepare_successors, client, _label_patches(changes), timeout))
+        return [*deployment, handover, Step("lab" if has_own else "", partial(self.finish, client, changes))]
+
+    async def apply_own_changes(self, timeout: float) -> None:
+        """Apply the section `lab` alone, for a cluster that stores no cluster file."""
+        client = HttpClient.from_kubeconfig(self.lab.layout.kubeconfig)
+        try:
+            changes = await self.changes(client, load_text(_last_applied(self.lab.layout)), self.wanted)
+            for planned in changes:
+                say(str(planned))
+            for each in self.steps_after(client, changes, timeout):
+                await each.run()
+        finally:
+            await client.close()
 
     async def _load_images(self, images: Sequence[str]) -> None:
         await image_loading.load(find_lab(self.lab.state.name), images)
 
     async def finish(self, client: Client, changes: Sequence[PlannedChange]) -> None:
         """Label the nodes, remove simulated ones that no simulator is left for, and keep the file."""
-        for planned in changes:
-            if planned.method is ApplyMethod.OBJECT and planned.change.path.startswith("lab.nodes["):
-                node, labels = change_plan.labels(planned.change)
-                await client.patch(NODES, node, "", {"metadata": {"labels": dict(labels)}})
+        for node, labels in _label_patches(changes).items():
+            await client.patch(NODES, node, "", {"metadata": {"labels": dict(labels)}})
         if self.applied.simulated and not self.wanted.lab.simulated:
             await remove_simulated(self.lab)
         await asyncio.to_thread(self._set_links)

@@ -18,13 +18,13 @@ from . import convergence
 WORKLOADS = ("Deployment", "StatefulSet", "DaemonSet")
 
 
-async def apply(lab: Lab, paths: Sequence[str], timeout: float) -> None:
-    """Apply files and directories, each once those before it are ready. Raises LabError, NoKubectl."""
+async def apply(lab: Lab, paths: Sequence[str], timeout: float, *, waits: bool = True) -> None:
+    """Apply files and directories, each once those before it are ready, unless `waits` is false. Raises LabError, NoKubectl."""
     for path in paths:
         applied = json.loads(await _kubectl(lab, "apply", "-f", path, "-o", "json", wait=timeout))
         objects: list[Object] = applied["items"] if applied["kind"] == "List" else [applied]
         for item in objects:
-            if words := _wait_command(lab, item):
+            if waits and (words := _wait_command(lab, item)):
                 await _wait(lab, item, words, timeout)
         if convergence.is_peered(lab, lab.config.cloud.parameters):
             for service in filter(_is_load_balancer, objects):

@@ -26,6 +26,7 @@ FILES = (
     "kubeconfig",
     "contexts.json",
     "members.json",
+    "kubernetes.json",
     "ports.json",
     "api-port",
     "pki",

@@ -10,7 +10,6 @@ from pathlib import Path
 
 from moorings_core.base.terminal.plan_review import Review
 from moorings_core.base.terminal.plans import Method, PlanStep
-from moorings_core.client.drain import read_placement
 from moorings_core.clusters.apply import change_plan
 from moorings_core.clusters.apply.change_plan import ApplyMethod, PlannedChange
 from moorings_core.clusters.apply.site import NoCluster, NotRunning, Step
@@ -20,6 +19,7 @@ from moorings_core.config.lab_manifests import with_absolute_manifests
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig, LabNode
 from moorings_core.ports.losses import Waiver
+from moorings_core.swaps.node_needs import placement_with_needs
 from moorings_labs import layout as layouts
 from moorings_labs.egress import control as egress
 from moorings_labs.egress import settings as egress_settings
@@ -88,7 +88,7 @@ class WholeLabSite(LabSite):
         steps = [PlanStep(f"{'node' if node.roles else 'host'} {node.name}", "add", Method.CREATE) for node in coming]
         if not going:
             return steps
-        placement = await read_placement(client, going)
+        placement = await placement_with_needs(client, going, self.wanted)
         for node in coming:
             if node.roles:
                 placement.expect(node.name, node.labels)

@@ -48,7 +48,7 @@ def configuration(
         containerd = golden_image.configuration(*places, oci_runtime.PLACE, snapshotter.snapshotter(), cni=DEBIAN_CNI)
         seed.write_host(layout, name, containerd, platform_environment.variables(layout, platform))
     groups = cgroups.make_root(layout.cgroup, name)
-    manager = [sys.executable, "-I", "-S", str(seed.GUEST / "service_manager.py")]
+    manager = [os.path.realpath(sys.executable), "-I", "-S", f"{seed.PLACE}/guest/service_manager.py"]
     return {
         "hostname": platform.machines[name].hostname,
         "root": _root(layout, name, platform, hosts, groups, mounts),
@@ -72,22 +72,25 @@ def _root(
     (root / "containerd").mkdir(exist_ok=True)
     files = {"/etc/hostname": f"{platform.machines[name].hostname}\n", root_plan.RESOLV_CONF: f"nameserver {layout.address(1)}\n"}
     absent = [*plan["absent"], *map(os.path.realpath, (*OF_THE_MACHINE, str(layouts.root())))]
+    if name == CLIENT:  # it runs this moorings, which may be installed in /opt/moorings
+        absent = [path for path in absent if not Path(sys.prefix).resolve().is_relative_to(path)]
     kept = [mount for mount in plan["binds"] if mount["target"].startswith(("/proc/", "/sys/", "/dev/", platform_environment.SHARED))]
     binds = [
         *(mount for mount in kept if mount["target"] != str(cgroups.ROOT)),
         *(bind(group, hierarchy) for hierarchy, group in groups.items()),
         bind(root / "logs", "/var/log"),
-        bind(root / "containerd", "/var/lib/containerd"),
+        root_plan.own_bind(root / "containerd", "/var/lib/containerd"),
         bind(seed.directory(layout, name), seed.PLACE, read_only=True),
         bind(layout.node_run(name), SOCKETS),
         bind(root_plan.layers_directory(root), root_plan.BARE_LAYERS),
         *map(root_plan.bind_of, sorted(mounts, key=lambda mount: mount.node_path)),
     ]
     fresh = [("tmpfs", "/run"), *(pair for pair in plan["fresh"] if pair[1] not in root_plan.FOREIGN_STATE), ("tmpfs", str(cgroups.ROOT))]
+    replaced = [*absent, *plan["files"], *files, "/var/log", "/var/lib/containerd", *root_plan.silent_places(layout)]
     return plan | {
         "working_directory": "/",
         "resolv_conf": "",
-        "layers": root_plan.layers(mount_table(), [*absent, *plan["files"], *files, "/var/log", "/var/lib/containerd"], layouts.root()),
+        "layers": root_plan.layers(mount_table(), replaced, layouts.root()),
         "absent": absent,
         "fresh": fresh,
         "links": {str(path): os.readlink(path) for path in cgroups.ROOT.iterdir() if path.is_symlink()},

@@ -1,4 +1,4 @@
-"""The etcd member beside each of a lab's several servers.
+"""The etcd member beside each of a lab's several servers, or beside upstream's API server.
 
 As in kubeadm's stacked topology, a server uses only its own member, over loopback. Pods can reach the peer port, so members
 authenticate each other, by a CA that signs nothing else. Source: `etcd --help` of 3.4.
@@ -16,7 +16,9 @@ PEER_PORT = 2380
 
 
 def is_wanted(config: ClusterConfig) -> bool:
-    """Whether a lab runs etcd itself: it has several servers, and names no other etcd."""
+    """Whether a lab runs etcd itself: it has upstream's API server, or it has several servers and names no other etcd."""
+    if config.lab.kubernetes.upstream:
+        return True
     return len(config.lab.servers) > 1 and "endpoints" not in config.server.store.parameters
 
 
@@ -27,8 +29,13 @@ def pki(layout: Layout, node: str) -> Path:
 
 def command(layout: Layout, node: str, members: Mapping[str, str]) -> list[str]:
     """Return the command of a member. members: the addresses of all, by node."""
+    return [programs.find("etcd") or "etcd", *(f"--{flag}={value}" for flag, value in flags(layout, node, members).items())]
+
+
+def flags(layout: Layout, node: str, members: Mapping[str, str]) -> dict[str, object]:
+    """Return its flags."""
     urls = {name: f"https://{address}:{PEER_PORT}" for name, address in members.items()}
-    flags = {
+    return {
         "name": node,
         "data-dir": layout.node_root(node) / "etcd" / "data",
         "listen-client-urls": CLIENT_URL,
@@ -44,4 +51,3 @@ def command(layout: Layout, node: str, members: Mapping[str, str]) -> list[str]:
         "logger": "zap",
         "log-level": "warn",
     }
-    return [programs.find("etcd") or "etcd", *(f"--{flag}={value}" for flag, value in flags.items())]

@@ -1,10 +1,12 @@
 """A lab node's files: what its PID 1, its containerd and its agent read, and their logs."""
 
+from __future__ import annotations
+
 import json
 import os
 import socket
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -21,7 +23,7 @@ from moorings_labs.networking import egress_layout
 from moorings_labs.platform_record import Platform
 from moorings_labs.rootless import mode as rootless
 
-from . import bare_machine, etcd_member, identity, platform_environment, root_plan, rootless_root
+from . import bare_machine, etcd_member, identity, node_environment, platform_environment, root_plan, rootless_root
 
 PRIVATE = ("/run/containerd", "/var/lib/cni", "/run/cdi")
 """Directories that containerd, its shims and DRA drivers use regardless of their configuration: each node has its own."""
@@ -33,12 +35,21 @@ PYTHON = (sys.executable, "-X", "no_debug_ranges")
 """Columns in tracebacks cost an agent 0.5 MB"""
 FIRST = -10
 """The agent's priority (nice): it renews the node's Lease in time even while many pods start."""
+URGENT = ("etcd", "agent", "kubelet")
 GCE_SYSCTLS = {
     f"/proc/sys/net/ipv4/conf/{scope}/{name}": value
     for scope in ("all", "default")
     for name, value in (("rp_filter", "1"), ("accept_redirects", "0"), ("send_redirects", "0"))
 }
 """Source: GoogleCloudPlatform/guest-configs, 60-gce-network-security.conf"""
+
+
+@dataclass(frozen=True, slots=True)
+class Programs:
+    """The commands of the cluster's programs on a node, by name, and the files that PID 1 mounts for them, each with its place."""
+
+    commands: Mapping[str, list[str]]
+    covers: list[list[str]] = field(default_factory=list)
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,6 +75,8 @@ class NodePlan:
     platform: Platform | None = None
     hosts: Mapping[str, str] = field(default_factory=dict)
     """on a platform: the addresses in its /etc/hosts, by name"""
+    launcher: Callable[[NodePlan], Programs] | None = field(default=None, compare=False)
+    """writes the files of another cluster's programs and returns those; None for moorings' core"""
 
     @property
     def is_bare(self) -> bool:
@@ -71,11 +84,12 @@ class NodePlan:
         return self.platform is not None and self.node.name in self.platform.machines
 
     @property
-    def environment(self) -> dict[str, str] | None:
-        """The variables of its PID 1; None: those of this process."""
+    def environment(self) -> dict[str, str]:
+        """The variables of its PID 1."""
+        cleaned = node_environment.cleaned(os.environ)
         if self.platform is None:
-            return None
-        inherited = platform_environment.inherited(os.environ)
+            return cleaned
+        inherited = platform_environment.inherited(cleaned)
         return ({"PATH": inherited.get("PATH", os.defpath)} if self.is_bare else inherited) | platform_environment.variables(
             self.layout, self.platform
         )
@@ -121,6 +135,11 @@ class NodePlan:
         """The file that PID 1 creates once the node has its mounts."""
         return self.run / identity.BOOTED
 
+    def is_runtime_listening(self) -> bool:
+        """Whether containerd takes connections. Its socket's file exists a moment earlier."""
+        with socket.socket(socket.AF_UNIX) as client:
+            return client.connect_ex(str(self.socket)) == 0
+
     def environment_file(self, program: str) -> Path:
         """Return the file with more variables for the next starts of a program, until the node is powered off."""
         return self.run / f"{program}.environment.json"
@@ -147,6 +166,7 @@ def write_files(plan: NodePlan) -> None:
         urls = [f"https://{address}:{plan.server_port}" for address in plan.servers.values()]
         if not (plan.root / "agent/servers.json").exists():
             atomic_files.write(plan.root / "agent/servers.json", json.dumps(urls).encode())
+    programs = plan.launcher(plan) if plan.launcher else _own_programs(plan)
     config = {
         "hostname": plan.node.name,
         **(_own_root(plan) if has_own_root else _shared_root(plan)),
@@ -155,8 +175,10 @@ def write_files(plan: NodePlan) -> None:
         "fixed": oci_runtime.fixed(),
         "hidden": oci_runtime.hidden(),
         "sysctls": {"/proc/sys/net/ipv4/ip_forward": "1"},
-        "children": _children(plan),
+        "children": _children(plan, programs),
     }
+    if programs.covers:
+        config["covers"] = programs.covers
     if plan.platform and plan.is_bare:
         config |= bare_machine.configuration(plan.layout, plan.node.name, plan.platform, plan.hosts, plan.mounts)
     if plan.platform and plan.platform.like == "gce" and plan.node.switches[0] == MAIN_SWITCH:
@@ -169,7 +191,7 @@ def _own_root(plan: NodePlan) -> dict[str, object]:
     if plan.platform:
         root = root_plan.for_platform(root, plan.layout, plan.platform, plan.hosts)
     if rootless.is_active():
-        root = rootless_root.adapted(root, plan.run / "skeleton")
+        root = rootless_root.adapted(root, plan.run / "skeleton", root_plan.silent_places(plan.layout))
     return {"root": root, "tmpfs": [], "binds": [], "covers": []}
 
 
@@ -193,45 +215,50 @@ def last_lines(layout: Layout, node: str, component: str, count: int = 5) -> str
     return "\n".join(file.read_text(errors="replace").splitlines()[-count:]) if file.exists() else ""
 
 
+def last_words(layout: Layout, node: str, program: str) -> str:
+    """Return the end of a program's log. For one that wrote nothing, PID 1's log says how it ended."""
+    return last_lines(layout, node, program) or last_lines(layout, node, "init")
+
+
 def ends(layout: Layout, node: str, program: str) -> int:
     """Return how often a node's PID 1 has seen a program end."""
     file = layout.node_root(node) / "logs" / "init.log"
     return file.read_text(errors="replace").count(f" {program} ended after ") if file.exists() else 0
 
 
-def _children(plan: NodePlan) -> list[dict[str, object]]:
+def _own_programs(plan: NodePlan) -> Programs:
     program = [*PYTHON, "-m", "moorings_core.cli"]
-    logs, pki = plan.root / "logs", plan.layout.pki
-    found: list[dict[str, object]] = []
+    name = plan.node.name
+    commands: dict[str, list[str]] = {}
     if plan.runs_etcd:
-        member = etcd_member.command(plan.layout, plan.node.name, plan.servers)
-        found.append({"name": "etcd", "command": member, "log": str(logs / "etcd.log"), "nice": FIRST})
+        commands["etcd"] = etcd_member.command(plan.layout, name, plan.servers)
     if plan.is_server:
-        options = [
-            "--config",
-            str(plan.layout.cluster_file),
-            "--data",
-            str(plan.root / "server"),
-            "--advertise",
-            plan.advertise or plan.address,
-        ]
-        found.append({"name": "server", "command": [*program, "server", *options], "log": str(logs / "server.log")})
+        options = ["--config", str(plan.layout.cluster_file), "--data", str(plan.root / "server")]
+        commands["server"] = [*program, "server", *options, "--advertise", plan.advertise or plan.address]
     if plan.is_node:
-        containerd = ["containerd", "--config", str(plan.root / "containerd.toml"), "--log-level", "warn"]
-        found.append({"name": "containerd", "command": containerd, "log": str(logs / "containerd.log")})
-        name = plan.node.name
-        options = ["--credentials", str(pki / name), "--node-name", name, "--root", str(plan.root / "agent")]
+        options = ["--credentials", str(plan.layout.pki / name), "--node-name", name, "--root", str(plan.root / "agent")]
         options += ["--kubelet-dir", KUBELET]
         options += ["--run", str(plan.run), "--containerd-socket", str(plan.socket), "--node-ip", plan.address]
         options += ["--node-ip", plan.six] if plan.six else []
         options += ["--cgroup", f"/{plan.layout.cgroup}/{name}", "--cpu", str(plan.node.cpu), "--memory", str(plan.node.memory)]
         for key, value in plan.node.labels.items():
             options += ["--label", f"{key}={value}"]
-        sockets = [[dns.SOCKETS, kind, address, dns.PORT] for address in (plan.address, plan.six) if address for kind in ("udp", "tcp")]
-        found.append(
-            {"name": "agent", "command": [*program, "agent", *options], "log": str(logs / "agent.log"), "sockets": sockets, "nice": FIRST}
-        )
-    found += [{"name": name, "command": command, "log": str(logs / f"{name}.log")} for name, command in plan.ceph_daemons.items()]
+        commands["agent"] = [*program, "agent", *options]
+    return Programs(commands)
+
+
+def _children(plan: NodePlan, programs: Programs) -> list[dict[str, object]]:
+    containerd = ["containerd", "--config", str(plan.root / "containerd.toml"), "--log-level", "warn"]
+    commands = {**({"containerd": containerd} if plan.is_node else {}), **programs.commands, **plan.ceph_daemons}
+    found: list[dict[str, object]] = []
+    for name, command in commands.items():
+        child: dict[str, object] = {"name": name, "command": command, "log": str(plan.root / "logs" / f"{name}.log")}
+        if name in URGENT:
+            child["nice"] = FIRST
+        if name == "agent":
+            addresses = filter(None, (plan.address, plan.six))
+            child["sockets"] = [[dns.SOCKETS, kind, address, dns.PORT] for address in addresses for kind in ("udp", "tcp")]
+        found.append(child)
     of_lab = {"lab_environment_file": str(egress_layout.environment(plan.layout))}
     if rootless.is_active():  # only real root can raise a priority, or exceed the limit of buffers
         found = [child | {"nice": os.getpriority(os.PRIO_PROCESS, 0), "buffer_option": socket.SO_RCVBUF} for child in found]

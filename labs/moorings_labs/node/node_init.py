@@ -19,9 +19,11 @@ if TYPE_CHECKING:  # typing itself would cost every node half a megabyte
     from typing import Any
 
 if TYPE_CHECKING or __package__:
+    from . import clean_start
     from .root_filesystem import MS_BIND, MS_RDONLY, MS_REC, MS_REMOUNT, RootFilesystem, mount
 else:
     sys.path.append(os.path.dirname(__file__))
+    import clean_start
     from root_filesystem import MS_BIND, MS_RDONLY, MS_REC, MS_REMOUNT, RootFilesystem, mount
 
 RESTART_FIRST = 0.1
@@ -75,6 +77,7 @@ def prepare(config: dict[str, Any]) -> RootFilesystem | None:
         mount("", target, "", MS_BIND | MS_REMOUNT | MS_RDONLY)
     for path in config["hidden"]:
         mount("/dev/null", path, "", MS_BIND)
+    clean_start.reset_links()
     for path, value in config["sysctls"].items():
         with open(path, "w") as file:
             file.write(value)
@@ -159,7 +162,8 @@ class Child:
     def spawn(self, descriptors: list[int]) -> int:
         """Start the program with these as its descriptors 1, 2 and so on, and return its id."""
         actions = [(os.POSIX_SPAWN_DUP2, descriptor, number) for number, descriptor in enumerate(descriptors, 1)]
-        return os.posix_spawnp(self.command[0], self.command, self.variables(), file_actions=actions, setsigmask=())
+        defaults = clean_start.IGNORED_BY_PYTHON
+        return os.posix_spawnp(self.command[0], self.command, self.variables(), file_actions=actions, setsigmask=(), setsigdef=defaults)
 
     def variables(self) -> dict[str, str]:
         """Return the environment of the next start. In the files, null removes a variable."""
@@ -213,7 +217,7 @@ def run(config: dict[str, Any], kinds: dict[str, type[Child]]) -> None:
     """Prepare the node and keep its programs running until SIGTERM. kinds: by name, the programs that start in another way."""
     signals = {signal.SIGTERM, signal.SIGINT, signal.SIGCHLD}
     signal.pthread_sigmask(signal.SIG_BLOCK, signals)
-    os.umask(0o022)  # as under systemd: containerd applies it to the directories that an image's layer only implies
+    clean_start.reset_process()
     root = prepare(config)
     children = [kinds.get(spec["name"], Child)(spec) for spec in config["children"]]
     stopping = False

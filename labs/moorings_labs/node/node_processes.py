@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import re
 import signal
 import subprocess
 import time
@@ -12,7 +13,7 @@ from pathlib import Path
 from moorings_core.base import atomic_files
 from moorings_core.base.polling import Attempts
 from moorings_core.clusters.restarts import code_stamp
-from moorings_labs.host import cgroups, process_tree
+from moorings_labs.host import cgroups, process_tree, volume_loops
 from moorings_labs.layout import Layout
 from moorings_labs.rootless import mode as rootless
 from moorings_labs.rootless import outside
@@ -21,6 +22,7 @@ from . import fuse_connections, served_files, written_files
 
 KILL_SECONDS = 10.0
 THAW_SECONDS = 1.0
+SERVICE_MANAGER = b"/service_manager.py\0"
 
 
 def end_unknown(layout: Layout, node: str) -> list[int]:
@@ -115,16 +117,32 @@ def first_process(layout: Layout, node: str) -> int:
 
 
 def program_of(layout: Layout, node: str, program: str) -> int:
-    """Return the machine's id of a node's server, agent, containerd or daemon of Ceph, 0 when it does not run."""
-    first = first_process(layout, node)
-    mark = b"containerd\0--config\0" if program == "containerd" else b"\0-m\0moorings_core.cli\0%b\0" % program.encode()
-    if program.startswith("ceph-"):
-        mark = b"/%b\0-d\0" % program.encode()
-    for pid in _read(f"/proc/{first}/task/{first}/children").split():
-        command = command_line(int(pid))
-        if mark in command and not command.startswith(b"sh\0"):
-            return int(pid)
+    """Return the machine's id of one of a node's programs, such as agent, kubelet or ceph-osd; 0 when it does not run."""
+    mark = _mark_of(program)
+    candidates = _children(first_process(layout, node))
+    for pid in candidates:
+        command = command_line(pid)
+        if mark.search(command) and not command.startswith(b"sh\0"):
+            return pid
+        if SERVICE_MANAGER in command:
+            candidates += _children(pid)
     return 0
+
+
+def _mark_of(program: str) -> re.Pattern[bytes]:
+    name = re.escape(program.encode())
+    if program.startswith("ceph-"):
+        return re.compile(rb"/%b\0-d\0" % name)
+    if program in ("server", "agent", "controller"):
+        return re.compile(rb"(\0-m\0moorings_core\.cli|\0-m\0moorings_labs\.upstream|/bin/moorings)\0%b\0" % name)
+    return re.compile(rb"\A([^\0]*/)?(kube-)?%b\0" % name)
+
+
+def _children(pid: int) -> list[int]:
+    """Those of all its threads: a bare machine's service manager starts programs in several."""
+    with suppress(OSError):  # it has ended
+        return [int(child) for thread in os.listdir(f"/proc/{pid}/task") for child in _read(f"/proc/{pid}/task/{thread}/children").split()]
+    return []
 
 
 def is_listening(layout: Layout, node: str, program: str, port: int) -> bool:
@@ -167,6 +185,8 @@ async def kill(layout: Layout, node: str, together: int = 1) -> None:
 async def _kill(layout: Layout, node: str, together: int) -> None:
     first, holder = first_process(layout, node), pid_of(layout, node)
     written_files.release_loops(first, layout.node_root(node))
+    if first:
+        volume_loops.release_deleted(layout.node_root(node))
     for pid in (first, holder):
         send(pid)
     cgroups.thaw(layout.cgroup, node)  # frozen processes of cgroup v1 do not end

@@ -19,7 +19,7 @@ from moorings_core.clusters.restarts import code_stamp
 from moorings_core.kernel import namespaces, parent_death_signal, process_title
 from moorings_labs.layout import Layout
 
-from . import node_init
+from . import clean_start, node_init
 from .node_namespaces import INIT, Launch
 from .node_processes import write_pid
 
@@ -132,6 +132,7 @@ def _be_init(launch: Launch, config: dict[str, Any]) -> NoReturn:
 def main() -> None:
     """Start the nodes that `node_namespaces.fork_all` writes to standard input."""
     launches = [Launch(*fields) for fields in json.load(sys.stdin)]
+    clean_start.reset_process()  # agents are forked before their PID 1 does it
     preload()
     for launch in launches:
         write_pid(Layout(launch.lab, launch.number), launch.node, os.fork() or _hold(launch))

@@ -21,6 +21,7 @@ MS_REMOUNT = 32
 MS_BIND = 4096
 MS_REC = 16384
 MNT_DETACH = 2
+RESTRICTIONS = os.ST_NOSUID | os.ST_NODEV | os.ST_NOEXEC
 MACHINE = "/.machine"
 """Where the machine's root is while the node's is built"""
 OPTIONS = "index=off,metacopy=off,redirect_dir=off,xino=off"
@@ -225,11 +226,13 @@ def _bind(bind: Bind) -> None:
         os.makedirs(os.path.dirname(target), exist_ok=True)
         os.mknod(target)
     mount(source, target, "", MS_BIND | (MS_REC if bind["recursive"] else 0))
+    if bind.get("unrestricted") and os.statvfs(target).f_flag & RESTRICTIONS:
+        _libc.mount(b"", os.fsencode(target), b"", ctypes.c_ulong(MS_BIND | MS_REMOUNT), None)  # a user namespace may not
     if bind["read_only"]:
         try:
             mount("", target, "", MS_BIND | MS_REMOUNT | MS_RDONLY)
         except PermissionError:  # a user namespace can't lift the restrictions that it has inherited
-            locked = os.statvfs(target).f_flag & (os.ST_NOSUID | os.ST_NODEV | os.ST_NOEXEC)
+            locked = os.statvfs(target).f_flag & RESTRICTIONS
             mount("", target, "", MS_BIND | MS_REMOUNT | MS_RDONLY | locked)
 
 

@@ -17,7 +17,7 @@ from moorings_labs.layout import Layout
 from moorings_labs.networking import egress_layout
 from moorings_labs.platform_record import Platform
 
-from . import identity, platform_environment
+from . import identity, platform_environment, silent_mounts
 
 SOURCE = named_paths.ROOT_SOURCE
 """The source of a node's overlays in its mount table"""
@@ -60,12 +60,13 @@ class Layer(TypedDict):
 
 
 class Bind(TypedDict):
-    """A path of the machine, without symbolic links, and its place in the node."""
+    """A path of the machine, without symbolic links, and its place in the node. unrestricted: without noexec, nosuid and nodev."""
 
     source: str
     target: str
     read_only: bool
     recursive: bool
+    unrestricted: NotRequired[bool]
 
 
 class RootlessPlan(TypedDict):
@@ -133,8 +134,8 @@ def prepare(layout: Layout, node: str, mounts: Sequence[LabMount]) -> RootPlan:
     empty = [*RUNTIME_STATE, *filter(os.path.isdir, FOREIGN_STATE)]
     binds = [
         *map(bind_of, mounts),
-        *(bind(path, path.resolve()) for path in (layout.root, layout.run, root, layers_directory(root))),
-        *(bind(root / name, path) for path, name in OWN.items()),
+        *(own_bind(path, path.resolve()) for path in (layout.root, layout.run, root, layers_directory(root))),
+        *(own_bind(root / name, path) for path, name in OWN.items()),
         *(bind(file, path, read_only=True) for path, file in identity.kernel_files(layout, node).items()),
         *_kernel_binds(table),
     ]
@@ -143,13 +144,20 @@ def prepare(layout: Layout, node: str, mounts: Sequence[LabMount]) -> RootPlan:
         source=SOURCE,
         working_directory=_working_directory(layout),
         resolv_conf="" if has_mounted_resolver else str(egress_layout.resolv_conf(layout)),
-        layers=layers(table, [*empty, *OWN, *files, RESOLV_CONF], layout.root.parent.resolve()),
+        layers=layers(table, [*empty, *OWN, *files, RESOLV_CONF, *silent_places(layout)], layout.root.parent.resolve()),
         absent=[],
         fresh=[*(("tmpfs", path) for path in empty), ("sysfs", "/sys"), ("proc", "/proc"), *_kernel_filesystems(table)],
         links={"/run/containerd/containerd.sock": str(layout.node_run(node) / "containerd.sock")},
         files=files,
         binds=sorted(binds, key=lambda mount: mount["target"].count("/")),
     )
+
+
+def silent_places(layout: Layout) -> list[str]:
+    """Return the mounts that a node would overlay, but whose servers do not answer."""
+    table = mount_table()
+    overlaid = {layer["path"] for layer in layers(table, (), layout.root.parent.resolve())} - {"/"}
+    return silent_mounts.among([mount for mount in table if mount.path in overlaid])
 
 
 def for_platform(plan: RootPlan, layout: Layout, platform: Platform, hosts: Mapping[str, str]) -> RootPlan:
@@ -205,6 +213,11 @@ def _kernel_binds(table: Sequence[Mount]) -> list[Bind]:
 def bind(source: str | Path, target: str | Path, *, read_only: bool = False, recursive: bool = False) -> Bind:
     """Return the mount of a path of the machine."""
     return Bind(source=os.path.realpath(source), target=str(target), read_only=read_only, recursive=recursive)
+
+
+def own_bind(source: Path, target: str | Path) -> Bind:
+    """Return the mount of a directory of the lab, which holds plugins and the files of containers and volumes."""
+    return bind(source, target) | {"unrestricted": True}
 
 
 def _is_within(path: str, places: Iterable[str]) -> bool:

@@ -22,10 +22,10 @@ WRITABLE = ("/var/lib", "/var/tmp", "/var/cache", "/var/local", "/usr/local/bin"
 """Pods commonly have their hostPath volumes there, or directly below a top-level directory"""
 
 
-def adapted(plan: RootPlan, skeleton: Path) -> RootPlan:
-    """Create the skeleton, and return the plan that builds on it."""
+def adapted(plan: RootPlan, skeleton: Path, silent: Collection[str] = ()) -> RootPlan:
+    """Create the skeleton, and return the plan that builds on it. silent: mounts to leave out."""
     files = [*plan["files"], root_plan.RESOLV_CONF]
-    replaced = {*root_plan.SKIPPED_PLACES, *root_plan.VOLATILE, *root_plan.OWN, *files}
+    replaced = {*root_plan.SKIPPED_PLACES, *root_plan.VOLATILE, *root_plan.OWN, *files, *silent}
     devices = [root_plan.bind(path, path) for name in DEVICES if os.path.exists(path := f"/dev/{name}")]
     binds = [bind for bind in plan["binds"] if bind["target"] != "/dev/pts" and not bind["target"].startswith("/sys/kernel/")]
     parents = {os.path.dirname(path) for path in (*files, *(bind["target"] for bind in binds))}

@@ -20,6 +20,7 @@ from . import node_processes
 
 BUNDLES = f"{STATE}/io.containerd.runtime.v2.task/k8s.io"
 CRI = "io.kubernetes.cri."
+CSI_VOLUMES = "kubernetes.io~csi"
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +40,19 @@ class Sandbox:
 
 
 @dataclass(frozen=True, slots=True)
+class Container:
+    """A running container of a pod."""
+
+    name: str
+    cgroup: str
+    """below the lab's; "" in a lab without cgroups"""
+    pids: tuple[int, ...]
+    """at least one"""
+    claim_paths: frozenset[str]
+    """where it has the volumes of CSI drivers"""
+
+
+@dataclass(frozen=True, slots=True)
 class _Bundle:
     annotations: dict[str, str]
     mounts: dict[str, Path]
@@ -50,7 +64,7 @@ class _Bundle:
 
 def running(layout: Layout, node: str) -> list[Sandbox]:
     """Return the sandboxes of a node; none if it is off."""
-    bundles = _bundles(f"/proc/{node_processes.first_process(layout, node)}/root")
+    bundles = _bundles(layout, node)
     mounts: dict[str, dict[str, Path]] = {}
     for bundle in bundles:
         mounts.setdefault(bundle.annotations.get(f"{CRI}sandbox-id", ""), {}).update(bundle.mounts)
@@ -71,10 +85,23 @@ def running(layout: Layout, node: str) -> list[Sandbox]:
 
 def pod_processes(layout: Layout, node: str, uid: str) -> list[int]:
     """Return the processes of a pod, also in a lab without cgroups."""
-    bundles = _bundles(f"/proc/{node_processes.first_process(layout, node)}/root")
+    bundles = _bundles(layout, node)
     by_inner_pid = _by_inner_pid(layout, node)
     own = [bundle for bundle in bundles if bundle.annotations.get(f"{CRI}sandbox-uid") == uid]
     return [pid for bundle in own for pid in _processes(layout, bundle, by_inner_pid)]
+
+
+def containers(layout: Layout, node: str, uid: str) -> list[Container]:
+    """Return the containers of a pod, without its sandbox."""
+    by_inner_pid = _by_inner_pid(layout, node)
+    own = {f"{CRI}container-type": "container", f"{CRI}sandbox-uid": uid}
+    members = []
+    for bundle in _bundles(layout, node):
+        if own.items() <= bundle.annotations.items() and (pids := _processes(layout, bundle, by_inner_pid)):
+            cgroup = "" if rootless.lacks_cgroups() else bundle.cgroup.removeprefix(f"/{layout.cgroup}/")
+            claim_paths = frozenset(os.path.normpath(path) for path, source in bundle.mounts.items() if CSI_VOLUMES in source.parts)
+            members.append(Container(bundle.annotations[f"{CRI}container-name"], cgroup, tuple(pids), claim_paths))
+    return members
 
 
 def _by_inner_pid(layout: Layout, node: str) -> dict[int, int]:
@@ -91,7 +118,14 @@ def _processes(layout: Layout, bundle: _Bundle, by_inner_pid: dict[int, int]) ->
     return [first, *process_tree.descendants(first)]
 
 
-def _bundles(root: str) -> list[_Bundle]:
+def _from_machines_root(layout: Layout, node: str, cgroup: str) -> str:
+    """A bare machine has a cgroup namespace of its own."""
+    is_inner = cgroup.startswith("/") and not cgroup.startswith(f"/{layout.cgroup}/") and not rootless.lacks_cgroups()
+    return f"/{layout.cgroup}/{node}/{cgroups.MACHINE}{cgroup}" if is_inner else cgroup
+
+
+def _bundles(layout: Layout, node: str) -> list[_Bundle]:
+    root = f"/proc/{node_processes.first_process(layout, node)}/root"
     bundles: list[_Bundle] = []
     with suppress(FileNotFoundError, ProcessLookupError):  # the node is off, or has never run a pod
         for name in os.listdir(root + BUNDLES):
@@ -103,7 +137,7 @@ def _bundles(root: str) -> list[_Bundle]:
                     _Bundle(
                         spec.get("annotations", {}),
                         mounts,
-                        spec["linux"].get("cgroupsPath", ""),
+                        _from_machines_root(layout, node, spec["linux"].get("cgroupsPath", "")),
                         netns and root + netns,
                         Path(root + BUNDLES, name),
                     )

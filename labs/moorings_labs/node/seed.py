@@ -110,6 +110,8 @@ def write_client(layout: Layout, name: str) -> None:
     seed = directory(layout, name)
     python = "/usr/bin/python3" if os.path.exists("/usr/bin/python3") else sys.executable  # users can't read a venv in /root
     _write(seed / "control", f"#!{python} -IS\n{(GUEST / 'control.py').read_text()}", 0o755)
+    for module in GUEST.glob("*.py"):  # a host does not see a moorings that is installed in /opt/moorings
+        _write(seed / "guest" / module.name, module.read_text())
     _write(seed / "set-up.sh", SET_UP)
     _write(seed / "users.sh", USERS)
     (seed / "root").mkdir(exist_ok=True, mode=0o755)

@@ -1,7 +1,11 @@
-"""The IDs of the user namespace: the user is root, and the subordinate IDs follow from 1, as in Podman. Source: subuid(5), newuidmap(1)."""
+"""The IDs of the user namespace: the user is root, and the subordinate IDs follow from 1, as in Podman.
+
+Sources: subuid(5), newuidmap(1), and shadow's src/getsubids.c.
+"""
 
 import os
 import pwd
+import re
 import shutil
 from pathlib import Path
 
@@ -28,7 +32,7 @@ def missing_program() -> str:
 
 def missing_range() -> str:
     """Return which file gives the user too few IDs, or ""."""
-    return next((f"{file} has no range of {COUNT} IDs for {user_name()}" for file in FILES.values() if not _own_range(file)), "")
+    return next((f"{file} has no range of {COUNT} IDs for {user_name()}" for program, file in FILES.items() if not _own_range(program)), "")
 
 
 def free_range() -> range:
@@ -39,14 +43,24 @@ def free_range() -> range:
 
 def write(pid: int) -> None:
     """Map the IDs of a process' new user namespace. Raises OSError."""
-    for (program, file), own in zip(FILES.items(), (os.geteuid(), os.getegid()), strict=True):
-        ids = _own_range(file)
+    for program, own in zip(FILES, (os.geteuid(), os.getegid()), strict=True):
+        ids = _own_range(program)
         programs.run([program, *map(str, (pid, 0, own, 1, 1, ids.start, len(ids)))], timeout=programs.GENEROUS_SECONDS)
 
 
-def _own_range(file: Path) -> range:
+def _own_range(program: str) -> range:
     names = (user_name(), str(os.geteuid()))
-    return next((ids for owner, ids in _entries(file) if owner in names and len(ids) >= COUNT), range(0))
+    ranges = [*_delegated(program), *(ids for owner, ids in _entries(FILES[program]) if owner in names)]
+    return next((ids for ids in ranges if len(ids) >= COUNT), range(0))
+
+
+def _delegated(program: str) -> list[range]:
+    """Ask the source that nsswitch.conf names, such as FreeIPA, as the helpers themselves do."""
+    if not shutil.which("getsubids"):
+        return []
+    command = ["getsubids", *(["-g"] if program == "newgidmap" else []), user_name()]
+    output = programs.run(command, check=False, timeout=programs.GENEROUS_SECONDS).stdout
+    return [range(int(start), int(start) + int(count)) for start, count in re.findall(r" (\d+) (\d+)$", output, re.MULTILINE)]
 
 
 def _entries(file: Path) -> list[tuple[str, range]]:

@@ -7,9 +7,9 @@ from typing import Any
 from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.config.storage_choice import OF_CLASS, Drivers, drivers
 from moorings_core.ports.cluster import StorageConfig
-from moorings_core.swaps.storage.driver_set import NodeDriver
+from moorings_core.volumes.planning.driver_set import NodeDriver
 
-__getattr__ = names_moved_to("moorings_core.swaps.storage.class_plan")
+__getattr__ = names_moved_to("moorings_core.swaps.storage.class_plan", "moorings_core.volumes.planning.driver_set")
 
 
 def swapped(

@@ -1,0 +1,45 @@
+"""Ends a wait for servers or nodes that this machine will never let become Ready.
+
+The trial of the rules would add a fifth to the time of a small lab's start, so it is made only once the nodes are late.
+"""
+
+import asyncio
+from collections.abc import Awaitable
+
+from moorings_core.clusters.trials import rules
+from moorings_core.ports.cluster import ClusterConfig
+from moorings_labs.access import reachability
+from moorings_labs.lab import Lab, LabError
+from moorings_labs.node import node_files, node_processes
+
+LATE_SECONDS = 3.0
+
+
+async def unless_refused(wait: Awaitable[None], config: ClusterConfig) -> None:
+    """Await nodes. Raises LabError with the rule and the remedy if the kernel refuses their rules, and what the wait raises."""
+    waiting = asyncio.ensure_future(wait)
+    try:
+        await asyncio.wait([waiting], timeout=LATE_SECONDS)
+        is_late = not waiting.done() or waiting.exception() is not None
+        if is_late and (problem := await asyncio.to_thread(rules.problem, rules.trials_of(config))):
+            raise LabError(problem)
+        await waiting
+    finally:
+        waiting.cancel()
+        await asyncio.gather(waiting, return_exceptions=True)
+
+
+async def unless_cut_off(wait: Awaitable[None], lab: Lab) -> None:
+    """Await the API. Raises LabError if a server's node has ended, or the machine's firewall hides it, and what the wait raises."""
+    waiting = asyncio.ensure_future(wait)
+    try:
+        while not (await asyncio.wait([waiting], timeout=LATE_SECONDS))[0]:
+            for server in lab.servers:
+                if not node_processes.pid_of(lab.layout, server):
+                    raise LabError(f"node {server} has ended; its last lines:\n{node_files.last_lines(lab.layout, server, 'init')}")
+            if len(lab.servers) == 1:
+                await asyncio.to_thread(reachability.require_unfiltered, lab)
+        await waiting
+    finally:
+        waiting.cancel()
+        await asyncio.gather(waiting, return_exceptions=True)
