@@ -5,8 +5,8 @@ unexport PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help
 AREAS := differential upstream runtimes clouds libvirt upgrades
 SPECS := conformance conformance-more conformance-storage conformance-gateway conformance-policy
-TESTS := test test-own test-release test-all test-changed coverage test-vm test-ipvs unit conformance-quick landing faults fuzz security bench bench-peers bench-growth $(AREAS) $(SPECS)
-.PHONY: help setup python demo image lint conformance-programs facts docs recording test-report cli-reference clean $(TESTS)
+TESTS := test test-own test-release test-all test-changed coverage test-vm test-ipvs platforms platform-of-turn unit conformance-quick landing faults fuzz security bench bench-peers bench-growth $(AREAS) $(SPECS)
+.PHONY: help setup python demo image lab-image lint conformance-programs facts docs recording test-report cli-reference clean $(TESTS)
 $(TESTS): export MOORINGS_LAB_EGRESS := closed
 ALL := python -m tests.gates all
 export FOCUS
@@ -60,6 +60,10 @@ clean:  ## delete the files that setup and tests created in this folder
 image:  ## build build/image/moorings.tar without a daemon or a registry; IMAGE=name
 	@scripts/setup.sh image
 	@scripts/image.sh
+
+lab-image:  ## build build/image/moorings-labs.tar, in which labs run; IMAGE=name
+	@scripts/setup.sh image
+	@TARGET=labs scripts/image.sh
 
 docs: python  ## build the manual as a site in build/site; a broken link fails it
 	@UV_PROJECT_ENVIRONMENT=build/docs-environment NO_MKDOCS_2_WARNING=1 uv run -q --frozen --only-group docs mkdocs build --strict
@@ -144,6 +148,12 @@ test-vm: python  ## run the tests that need another kernel, in QEMU
 
 test-ipvs: python  ## run only the IPVS proxy's tests, in QEMU
 	@$(ALL) vm/ipvs
+
+platforms: python  ## start labs on other systems, in containers and QEMU
+	@$(ALL) $@
+
+platform-of-turn: python  ## run the one of those that MOORINGS_TEST_OFFSET selects, as CI does
+	@$(ALL) $$(python -m tests.platforms.turn)
 
 faults: python  ## inject every fault into a lab under load, or only CELLS='agent: freeze'
 	@$(ALL) $@ --arguments='$(CELLS)'

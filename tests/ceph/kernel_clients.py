@@ -106,7 +106,7 @@ async def _rbd(credentials, secrets, image):
         raise AssertionError("a fenced client has written")
     ask("attach")
     await node.NodeStageVolume(stage)
-    assert {file.name for file in staging.iterdir()} == {"file", "lost+found"}
+    assert {file.name for file in staging.iterdir()} == {"file"}
     assert (staging / "file").read_text() == "acknowledged"
     await node.NodeUnstageVolume(csi.NodeUnstageVolumeRequest(**common))
     assert list(Path("/sys/bus/rbd/devices").iterdir()) == []

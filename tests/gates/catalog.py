@@ -10,6 +10,8 @@ WITH_CLOUD_IMAGE = """sh -c '[ build/cloud-image/image.qcow2 -nt scripts/cloud-i
 SPECS = "python -m tests.conformance --part {part}/{parts}"
 FAULTS = "python -m tests.faults --part {part}/{parts}"
 FAULT_SAMPLES = 17
+HARMS = "python -m tests.harms --part {part}/{parts}"
+HARM_SAMPLES = 31
 POLICY_SPECS = "python -m tests.conformance_policy --part {part}/{parts}"
 
 RUNTIME_TESTS = (
@@ -30,6 +32,8 @@ STORAGE_IN_VM = ("lvm", "encryption", "nfs", "contract", "csi_sanity", "copier",
 DIFFERENTIAL_CASES = ("mutated", "mixed", "gangs", "mutated updates", "populated", "published", "drawn")
 CLUSTER_POLICY_TESTS = "cni/test_cluster_policy_on_upstream.py cni/test_cluster_policy_in_lab.py"
 
+CHART_AND_COMMANDS = "test_chart.py test_standalone_commands.py"
+
 API_SERVER = "etcd kube-apiserver"
 CONTROL_PLANE = f"{API_SERVER} kube-controller-manager kube-scheduler"
 
@@ -38,9 +42,10 @@ def _upstream(name: str, paths: str, programs: str, area: str = "upstream", comm
     return Suite(area, name, " ".join(f"upstream/{path}" for path in paths.split()), command, setup="go", programs=programs)
 
 
-def _chart(name: str, files: str, programs: str) -> Suite:
+def _chart(name: str, files: str, programs: str, version: str = "") -> Suite:
     paths = " ".join(f"upstream/deploy/{file}" for file in files.split())
-    return Suite("upstream", name, paths, minutes=60, programs=f"helm {programs}".strip(), covers="deploy/chart proxy/deploy")
+    command = f"{PYTEST} --lab-kubernetes={version}" if version else PYTEST
+    return Suite("upstream", name, paths, command, minutes=60, programs=f"helm {programs}".strip(), covers="deploy/chart proxy/deploy")
 
 
 def _differential(name: str, words: str) -> Suite:
@@ -66,6 +71,10 @@ def _exploration(lab: str) -> Suite:
     return Suite("explore", lab, command=f"moorings explore -f tests/e2e/explore/labs/{lab}.yaml {options}", minutes=60)
 
 
+def _platform(name: str, **options) -> Suite:
+    return Suite("platforms", name, f"platforms/test_{name.replace('-', '_')}.py", minutes=70, **options)
+
+
 def _vm(name: str, minutes: float = 35, **options) -> Suite:
     return Suite("vm", name, command=f"python -m tests.vm {name}", minutes=minutes, **options)
 
@@ -75,12 +84,12 @@ NODE = "core/agent core/cri core/kernel core/kubelet core/protos"
 NETWORK = "cni cni/* proxy proxy/* core/network core/kernel"
 STORAGE = "csi csi/disks core/csi_sidecars core/kubelet core/kernel"
 COMMANDS = "core core/cli core/config core/clusters core/ports core/terminal"
-LAB = "labs labs/access labs/host labs/image labs/lifecycle labs/networking labs/node"
+LAB = "labs labs/access labs/distribution labs/host labs/image labs/lifecycle labs/networking labs/node"
 INSTRUMENTS = "labs/disks labs/faults labs/inside labs/instruments labs/links labs/picture labs/topology labs/tracing"
 CLOUDS = "cloud cloud/* labs/clouds labs/like"
 MOVES = "core/volumes core/controllers"
 
-ONLY_UNIT_TESTS = "core/capacity core/component_helpers core/simulated_nodes labs/_released"
+ONLY_UNIT_TESTS = "core/capacity core/component_helpers core/simulated_nodes labs/_released labs/upstream"
 UNIT = _own("unit/all", "unit interface", f"{ONLY_UNIT_TESTS} {API} core/controllers core/scheduler testing scripts docs docs/*")
 SAMPLES = "samples"
 """The area whose suites run a part of a search, another one for each MOORINGS_TEST_OFFSET. RELEASE has the whole searches."""
@@ -123,6 +132,7 @@ OWN = (
     _own("samples/swap-crashes", SWAP_CRASHES, f"{MOVES} core/swaps"),
     _own("samples/cloud-crashes", f"{CLOUD_CRASHES} {AWS_CLUSTER_CRASHES} {GCE_CLUSTER_CRASHES}", f"{CLOUDS} core/clusters"),
     _own("samples/faults", "", f"{NODE} core/server labs/faults", command=FAULTS, parts=FAULT_SAMPLES, is_alone=True),
+    _own("samples/harms", "", "core/swaps core/clusters core/component_helpers core/config", command=HARMS, parts=HARM_SAMPLES),
     _own("samples/upgrades", "", "core core/agent core/server core/store", command="python -m tests.upgrades 0.4.0"),
 )
 """The suites of `make test-own`: all that need neither QEMU nor a program that scripts/upstream.sh builds"""
@@ -133,17 +143,33 @@ _TURNS = (
     """unit/all e2e/lab e2e/hosts e2e/check e2e/moves e2e/clients e2e/others e2e/tutorials contracts/store
     e2e/egress e2e/recovery samples/move-crashes samples/swap-crashes""",
     """e2e/swaps e2e/backups e2e/storage e2e/cli clouds/labs netns/cni contracts/cloud contracts/gateway contracts/storage contracts/node
-    e2e/rootless e2e/monitoring samples/cloud-crashes""",
+    e2e/rootless e2e/monitoring samples/cloud-crashes samples/harms""",
 )
 TURNS = [[suite for suite in OWN if str(suite) in names.split()] for names in _TURNS]
 """CI's rotation, in thirds of about the same time. Computed thirds would change with every new test, and could skip a suite."""
 
+PLATFORMS = (
+    _platform("lab-image", uses_proxy=True),
+    _platform("containerd-2", setup="go", programs="containerd-2"),
+    _platform("arm64", uses_proxy=True),
+    _platform("docker-firewall"),
+    _platform("container-v2"),
+    _platform("uutils", setup="quick", uses_proxy=True),
+    _platform("raspberry-pi", setup="vm"),
+    _platform("debian-13", uses_proxy=True),
+    _platform("wsl", setup="vm"),
+)
+"""CI runs one of them for each submission."""
+
 RELEASE = (
+    *PLATFORMS,
     # CI may leave out install/all for lack of time, and a release needs the result on record.
     Suite("installation", "packages", INSTALLATION, minutes=65),
     Suite("upgrades", "lab", command="python -m tests.upgrades", minutes=45, setup="quick"),
     Suite("faults", "matrix", command=FAULTS, parts=10),
+    Suite("harms", "plans", command=HARMS, parts=HARM_SAMPLES),
     Suite("explore", "proof", command="python -m tests.explore_proof --jobs 2", minutes=240),
+    Suite("explore", "real", command="python -m tests.explore_real", minutes=300),
     *map(_exploration, ("local", "fast", "servers", "ceph")),
     Suite("network-matrix", "triples", NETWORK_MATRIX, f"env MOORINGS_MATRIX_STRENGTH=3 {PYTEST}", minutes=65),
     Suite("crashes", "moves", MOVE_CRASHES, EVERY_CRASH, parts=4, minutes=65, setup="quick"),
@@ -180,6 +206,7 @@ RELEASE = (
     _specs("conformance-ceph", "--ceph", 6, "go ceph"),
     _specs("conformance-more", "--more", 42),
     _upstream("clients", "clients", "informer operator mock-csi dra-test-driver"),
+    Suite("upstream", "porcupine", "upstream/porcupine", setup="go"),
     _upstream("actionlint", "clients/test_actionlint.py", "actionlint"),
     _upstream("helm", "clients/test_helm.py", "helm"),
     _upstream(
@@ -192,7 +219,9 @@ RELEASE = (
     _chart("sidecars", "test_csi_pools.py test_csi_disks.py", "csi-provisioner csi-attacher csi-resizer"),
     _chart("chart-templates", "test_templates.py test_distributions.py", "etcd kube-apiserver"),
     _chart("chart-flows", "test_flows.py", "etcd kube-apiserver"),
-    _chart("chart", "test_chart.py", f"{CONTROL_PLANE} kubelet csi-provisioner"),
+    _chart("chart", CHART_AND_COMMANDS, f"{CONTROL_PLANE} kubelet csi-provisioner"),
+    *(_chart(f"chart-{version}", CHART_AND_COMMANDS, "csi-provisioner", version) for version in ("1.30", "1.34")),
+    _upstream("labs", "labs", f"{CONTROL_PLANE} kubelet kube-proxy coredns"),
     _chart("chart-parameters", "test_parameters.py", f"{CONTROL_PLANE} kubelet kube-proxy policy-conformance.test"),
     _chart("chart-ceph", "test_ceph.py", f"{CONTROL_PLANE} kubelet csi-provisioner csi-attacher csi-resizer"),
     Suite("vm", "chart", command="python -m tests.upstream.deploy.on_debians_kernel", minutes=65, programs="helm"),

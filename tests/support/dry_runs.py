@@ -25,6 +25,7 @@ ELSEWHERE = (
     *(f"swap {port}" for port in ("cloud", "dns", "gateway", "network", "services", "storage", "store")),
     *(f"volume {verb}" for verb in ("move", "back", "cancel", "delete-backup")),
     "cloud acceptance",
+    "fault bit-flip",
     *("access revoke", "ca rotate", "ca finish", "install agent", "uninstall", "cni serve", "proxy", "wireguard rotate-key"),
 )
 """They need a cloud, a host, a backend or a volume of their own, and are left to the suites that have one"""

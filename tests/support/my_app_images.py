@@ -38,10 +38,15 @@ def podman(directory, path):
     (directory / "bin").mkdir(parents=True)
     with tempfile.TemporaryDirectory(prefix="podman-", dir="/tmp") as runtime:  # Podman limits the length of this path
         program = _write_program(directory, runtime)
-        for image in (_python(directory), _postgres(directory)):
+        for image in stand_ins(directory).values():
             image_archive.write_archive(directory / "image.tar", image)
             run([str(program), "load", "--input", str(directory / "image.tar")], timeout=120)
         yield {"PATH": f"{program.parent}:{path}", "DOCKER_HOST": f"unix://{runtime}/none", "CONTAINERD_ADDRESS": f"{runtime}/none"}
+
+
+def stand_ins(directory):
+    """Return the two images, whose files are in the directory."""
+    return {"python": _python(directory), "postgres": _postgres(directory)}
 
 
 def _write_program(directory, runtime):

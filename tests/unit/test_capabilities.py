@@ -25,6 +25,7 @@ def test_only_backends_that_leave_the_job_to_another_program_declare_nothing():
         ("storage", "hostpath", {"shared": True}, {}, Capability.SHARED_VOLUMES),
         ("cloud", "metal", {"pools": ["192.0.2.0/28"]}, {}, Capability.LOAD_BALANCERS),
         ("cloud", "aws", {}, {"routes": "none"}, Capability.ROUTES),
+        ("network", "routed", {"bgp": {"peers": [{"address": "192.0.2.1", "asn": 64513}]}}, {}, Capability.ROUTES),
     ],
 )
 def test_capabilities_follow_the_parameters(port, backend, more, less, difference):

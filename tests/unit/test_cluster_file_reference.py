@@ -15,6 +15,7 @@ PAGE = (ROOT / "docs/reference/configuration.md").read_text(encoding="utf-8")
 DESCRIPTIONS = SCRIPT["read_descriptions"]()
 SMALLEST_FILES = {
     "server.oidc": "server: {oidc: [{issuer: 'https://id.example', clientID: a}]}",
+    "server.clusterBackups": "server: {clusterBackups: {to: /backups}}",
     "storage": "storage: [{name: a}, {name: b, backend: hostpath, default: true}]",
     "lab": "lab: {nodes: [{prefix: a}]}",
     "machines.hosts": "machines: {hosts: [{address: a}, {address: b, roles: [server]}]}",

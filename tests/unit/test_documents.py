@@ -88,5 +88,6 @@ def test_every_parameter_of_the_built_in_backends_is_documented():
 def test_files_that_documents_name_exist():
     tracked = subprocess.run([*GIT, "ls-files"], cwd=ROOT, capture_output=True, text=True, check=True).stdout.split()
     tracked += ["failure.txt", "doctor.txt"]  # in the folder of a failed test
+    tracked.append("/boot/firmware/cmdline.txt")  # of Raspberry Pi OS
     names = {(document.name, name) for document in DOCUMENTS for name in re.findall(r"`([\w/]+\.(?:py|pl|sh|txt))`", document.read_text())}
     assert [found for found in sorted(names) if not any(f"/{path}".endswith(f"/{found[1]}") for path in tracked)] == []

@@ -14,7 +14,7 @@ from packaging.utils import canonicalize_name
 
 PROJECT = tomllib.loads((Path(__file__).parents[2] / "pyproject.toml").read_text())
 OURS = ("moorings_core", "moorings_cni", "moorings_csi", "moorings_proxy", "moorings_cloud", "moorings_labs", "moorings_testing")
-BESIDE_SCRIPTS = ("root_filesystem", "service", "unit_files")
+BESIDE_SCRIPTS = ("clean_start", "root_filesystem", "service", "unit_files")
 """Our modules that a node's PID 1 and a bare machine's service manager import without their package"""
 NODE = ("moorings_core.cli.agent", "moorings_core.kubernetes.cri", "moorings_core.volumes.copier")
 PARTS = {

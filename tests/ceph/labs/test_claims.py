@@ -81,7 +81,7 @@ def test_a_volume_moves_through_both_backends(lab, namespace):
     start(lab, namespace, "one", claim("data", "local") + pod("one", "data"))
     for storage_class, backend in (("safe", "ceph"), ("shared", "cephfs"), ("local", "image")):
         write(lab, namespace, "one", storage_class)
-        lab.moorings("volume", "move", "data", "-n", namespace, "--class", storage_class, "--force", timeout=300)
+        lab.moorings("volume", "move", "data", "-n", namespace, "--class", storage_class, "--force", "--allow-local-volumes", timeout=300)
         assert (driver_of(lab, namespace, "data"), read(lab, namespace, "one")) == (backend, storage_class)
     lab.moorings("volume", "forget", "--all", "-n", namespace, timeout=300)
 

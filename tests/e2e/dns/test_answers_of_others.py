@@ -84,3 +84,16 @@ async def test_a_server_that_does_not_know_edns_is_asked_without(refuses: str, m
         found = await resolve(Forwarder(lambda: [address]), use_edns=0)
         assert (found.rcode(), found.edns, len(found.answer)) == (dns.rcode.NOERROR, 0, 1)
         assert [query.edns for query in asked] == [0, 0, -1][refuses != "by silence" :]
+
+
+async def test_a_name_counts_as_in_use_although_its_answer_may_not_be_cached() -> None:
+    def fleeting(query: dns.message.Message) -> Sequence[bytes]:
+        made = answer(query, "192.0.2.80")
+        made.answer[0].ttl = 0
+        return [made.to_wire()]
+
+    async with upstream(fleeting) as (address, asked):
+        forwarder = Forwarder(lambda: [address])
+        await resolve(forwarder)
+        await resolve(forwarder)
+    assert (forwarder.resolved(), len(asked)) == ([("www.example.com", wire.A)], 2)

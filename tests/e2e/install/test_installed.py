@@ -95,8 +95,9 @@ def test_the_wheel_has_all_examples_and_topologies(user):
         example = cluster_file.parent
         user.run("moorings", "examples", example.name)
         names = {file.name for file in (user.home / example.name).iterdir()}
-        assert names - {".github"} == {file.name for file in example.glob("[!._]*")}
-    assert (user.home / "my-app/.github/workflows/test.yaml").exists()
+        assert names - {".github", ".gitlab-ci.yml", ".devcontainer"} == {file.name for file in example.glob("[!._]*")}
+    for name in (".github/workflows/test.yaml", ".gitlab-ci.yml", ".devcontainer/devcontainer.json"):
+        assert (user.home / "my-app" / name).exists()
 
 
 def test_without_kubectl_the_demo_builds_no_lab(user):

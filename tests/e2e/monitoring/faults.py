@@ -62,6 +62,15 @@ def refused_move(lab):
 
 
 @contextmanager
+def full_volume(lab):
+    lab.kubectl("exec", "local", "--", "sh", "-c", "cat /dev/zero > /data/filler; sync")
+    try:
+        yield
+    finally:
+        lab.kubectl("exec", "local", "--", "rm", "/data/filler")
+
+
+@contextmanager
 def read_only_backups(lab):
     lab.node("server", "mount", "--bind", "-o", "ro", BACKUPS, BACKUPS)
     try:

@@ -43,6 +43,7 @@ CASES = [
     (faults.address_outside_pools, "MooringsNetworkFailing", {"addresses": "no address for the Service default/web"}),
     (faults.blocked_bgp, "MooringsNetworkFailing", {"bgp": "node-1: bgp: no session with"}),
     (faults.refused_move, "MooringsChangeFailed", {"moves": "the move of default/local has failed"}),
+    (faults.full_volume, "MooringsVolumeFull", {"full volumes": "claim default/local has less than"}),
     (faults.read_only_backups, "MooringsBackupFailing", {"backups": f"backup to {faults.BACKUPS} failed"}),
     (faults.foreign_cni_plugin, "MooringsComponentFailing", {"components": "new pods get another CNI plugin"}),
     (faults.frozen_agent, "MooringsNodeUnhealthy", {"nodes": "node-1 is not Ready"}),

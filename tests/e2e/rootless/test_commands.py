@@ -159,3 +159,22 @@ def test_a_search_leaves_out_the_backends_that_need_root(user):
     assert report["rounds"] == 2
     assert "needs real root" in report["unavailable"]["swap-proxy ebpf"]
     assert "needs real root" in report["unavailable"]["swap-network wireguard"]
+    assert all("needs root or a delegated cgroup v2" in report["unavailable"][kind] for kind in ("clock", "cpu"))
+    assert {"clock", "cpu"}.isdisjoint(report["kinds"])
+
+
+@pytest.mark.long
+def test_faults_of_one_pod_work_or_are_refused_by_name(user):
+    up(user)
+    user.run("kubectl", "wait", "--for=create", "serviceaccount/default", "--timeout=60s")
+    user.run("kubectl", "run", "db", "--image=moorings.dev/busybox:1")
+    user.run("kubectl", "wait", "--for=condition=Ready", "pod/db", "--timeout=60s")
+    for kind, code, need in (("clock", 2, "needs root"), ("cpu", 2, "the cgroup controller cpu"), ("io-error", 1, "needs real root")):
+        message = user.run("moorings", "fault", kind, "pod/db", code=code).stderr
+        assert kind in message and need in message
+    user.run("kubectl", "exec", "db", "--", "sh", "-c", "printf bbb > /tmp/file")
+    user.run("moorings", "fault", "bit-flip", "pod/db", "--file=/tmp/file")
+    assert user.run("kubectl", "exec", "db", "--", "cat", "/tmp/file").stdout == "bcb"
+    user.run("moorings", "fault", "kill", "pod/db", "--container=db")
+    user.run("kubectl", "wait", "--for=jsonpath={.status.containerStatuses[0].restartCount}=1", "pod/db", "--timeout=60s")
+    user.run("moorings", "down")

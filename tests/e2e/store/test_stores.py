@@ -98,7 +98,8 @@ def test_a_failed_store_swap_reports_the_reason_and_the_server_continues(server,
     etcd.start()
     assert (refused.returncode, "etcd: " in refused.stderr) == (1, True)
     assert "nothing was changed" in refused.stderr
-    assert "\nmoorings: server.store.parameters.endpoint: " in moorings(*swap, "etcd", "-p", "endpoint=x", check=False).stderr
+    mistyped = moorings(*swap, "etcd", "-p", "endpoint=x", check=False)
+    assert "\nmoorings: server.store: server.store.parameters.endpoint: no such parameter" in mistyped.stderr
     assert moorings(*swap, "oracle", check=False).returncode == 2
     assert "loses all data when the server stops" in moorings(*swap, "memory", check=False).stderr
     server.apply(config_map("goes-on"))

@@ -12,6 +12,7 @@ runtime: {backend: containerd, parameters: {socket: /run/other.sock}}
 server:
   audit: {keep: 77}
   backups: {to: /backups}
+  clusterBackups: {to: /repository}
   certificateNames: [api.example.com]
   oidc: [{issuer: "https://id.example", clientID: moorings}]
   podSecurity: {enforce: restricted}

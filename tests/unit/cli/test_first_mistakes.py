@@ -107,3 +107,24 @@ def test_a_list_of_kubeconfigs_is_merged_as_by_kubectl(tmp_path):
     third = write_kubeconfig(tmp_path / "third", "b", "https://hidden", current="a")
     credentials = kubeconfig.load(f"{empty}:{first}::{second}:{third}")
     assert (credentials.server, credentials.token_file) == ("https://b", str(tmp_path / "other" / "token"))
+
+
+@pytest.mark.parametrize("verb", ["apply", "diff"])
+@pytest.mark.parametrize("content", [b"", b"\n", b"# to do\n", b"---\n", b"---\n...\n---\n", b"null\n", b"\xef\xbb\xbf\r\n"])
+def test_a_file_without_a_document_is_not_taken_for_the_defaults(fail, tmp_path, verb, content):
+    file = tmp_path / "cluster.yaml"
+    file.write_bytes(content)
+    code, message = fail(verb, "-f", str(file))
+    assert code == 2 and "the file is empty" in message and "write {}" in message
+
+
+@pytest.mark.parametrize("words", ["apply", "diff", "graph", "addresses", "cluster status", "cluster create", "cluster bundle out"])
+@pytest.mark.parametrize(
+    ("text", "cause"),
+    [("lab: {nodes: [{count: 010}]}", "a leading zero"), ("network: {parameters: {prot: 1}}", "did you mean 'port'")],
+)
+def test_every_command_checks_a_cluster_file_alike(fail, tmp_path, monkeypatch, words, text, cause):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "cluster.yaml").write_text(text)
+    code, message = fail(*words.split(), "-f", "cluster.yaml")
+    assert code == 2 and cause in message

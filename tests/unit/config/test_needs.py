@@ -26,7 +26,7 @@ OTHER_MEANINGS = {
     "what a seed draws, which another installed package must not change": "labs/explore/catalog.py",
     "the kernel's kinds of interfaces": "labs/faults/selection.py labs/faults/impairments.py",
     "a kind of volume or file system": """core/kubernetes/api/admission core/kubernetes/apis core/kubernetes/kubelet/volumes
-        core/base/scheme core/volumes/copier""",
+        core/base/scheme core/volumes/copier labs/node/silent_mounts.py""",
     "a kind of link": "core/kernel",
     "an extra, package or process": "core/base/extras.py core/clusters/uninstall/processes.py labs/host/host_packages.py",
     "what an earlier release did, or its interface has": "core/clusters/upgrades/upgrade_actions.py core/ports/cluster.py",

@@ -42,7 +42,7 @@ BEFORE = f"storage: [{{name: local, default: true}}]\n{NODES}"
             ApplyMethod.PORTS,
             "lab.nodes[node-1].ports: [] -> [127.0.0.1:8080:30080/tcp]",
         ),
-        (f"network: {{mtu: 1300}}\n{BEFORE}", ApplyMethod.SWAP, "network.mtu: 0 -> 1300"),
+        (f"network: {{mtu: 1300}}\n{BEFORE}", ApplyMethod.SWAP, "network.mtu: auto -> 1300"),
         (f"services: {{dns: {{upstreams: [192.0.2.1]}}}}\n{BEFORE}", ApplyMethod.SWAP, "services.dns.upstreams"),
         (f"services: {{dns: {{domain: a.b}}}}\n{BEFORE}", ApplyMethod.NEVER, "resolv.conf"),
         (f"gateway: {{backend: haproxy}}\n{BEFORE}", ApplyMethod.SWAP, "gateway.backend: none -> haproxy"),

@@ -16,7 +16,7 @@ def empty_directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-@pytest.mark.parametrize("name", by_name())
+@pytest.mark.parametrize("name", sorted(by_name().keys() - {"redis-sentinel"}))  # it needs an archive that its user builds
 def test_a_bundled_lab_is_found_until_the_user_has_a_copy(name):
     Path(name).mkdir()
     assert ClusterFile()(name) == by_name()[name]

@@ -5,6 +5,7 @@ from ipaddress import IPv4Network
 import pytest
 from click.testing import CliRunner
 
+from moorings_core.kernel import loop_devices
 from moorings_labs import layout, pytest_plugin
 from moorings_labs.cli.verify import verify
 from moorings_labs.host import leak_check
@@ -94,3 +95,10 @@ def test_two_labs_never_have_the_same_subnet_and_a_lab_keeps_its_own():
     assert layout.load("nobody") is None
     with pytest.raises(LookupError):
         layout.find("nobody")
+
+
+@pytest.mark.parametrize(("suffix", "lab"), [("", ""), (" (deleted)", DEMO.id)])
+def test_the_loop_device_of_a_lab_outside_this_container_is_no_leftover(labs, monkeypatch, suffix, lab):
+    monkeypatch.setattr(loop_devices, "attached", lambda: [loop_devices.Loop("/dev/loop7", (1, 2))])
+    monkeypatch.setattr(leak_check, "_backing_file", lambda _: f"{labs}/demo/disks/one/disk.img{suffix}")
+    assert [resource.lab for resource in leak_check._loops(Owner())] == [lab]

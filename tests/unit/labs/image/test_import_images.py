@@ -22,6 +22,6 @@ def test_import_that_does_not_end_names_node_and_image(archive, monkeypatch):
     monkeypatch.setattr(image_loading.node_namespaces, "enter", lambda *_: ["sh", "-c", "sleep 60"])
     monkeypatch.setattr(image_loading, "IMPORT_SECONDS", 0.0)
     monkeypatch.setattr(image_loading, "IMPORT_BYTES_PER_SECOND", archive.stat().st_size * 5.0)
-    plan = SimpleNamespace(socket=archive, layout=None, node=SimpleNamespace(name="node-1"))
+    plan = SimpleNamespace(socket=archive, is_runtime_listening=lambda: True, layout=None, node=SimpleNamespace(name="node-1"))
     with pytest.raises(LabTimeout, match=r"node node-1: importing web\.tar did not finish within 0s"):
         image_loading._import(plan, StoredArchive(archive, ()), "web.tar")

@@ -35,3 +35,11 @@ def test_paths_are_relative_to_the_cluster_file_and_names_stay(tmp_path):
     assert load_text(text).lab.images == (f"{tmp_path}/a.tar", "shop", "db:1")
     with pytest.raises(MooringsError, match=r"lab.images\[0\].*b.tar does not exist"):
         with_absolute_manifests("lab: {images: [b.tar]}", tmp_path / "cluster.yaml")
+
+
+@pytest.mark.parametrize("name", ["registry.test:5000/shop", "registry.test:5000/shop:1"])
+def test_an_image_that_docker_has_saved_by_its_digest_gets_that_name(tmp_path, name):
+    digest = f"@sha256:{'0' * 64}"
+    image_archive.busybox_archive(tmp_path / "image.tar", ())
+    for source in (tmp_path / "image.tar", oci_directory.write(tmp_path / "image.oci", "")):
+        assert named_archive.write(source, tmp_path / "copy.tar", name + digest) == [f"registry.test:5000/shop{digest}"]

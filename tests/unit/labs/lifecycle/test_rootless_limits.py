@@ -40,3 +40,12 @@ def test_doctor_names_the_sysctls_that_are_in_the_way(monkeypatch, tmp_path):
     monkeypatch.setattr(id_maps, "FILES", {"newuidmap": tmp_path / "subuid"})
     lines = [line for check in rootless_checks.join_and_check() if check.probe() for line in check.setup if "sysctl" in line]
     assert [line.split()[3] for line in lines] == ["kernel.apparmor_restrict_unprivileged_userns=0", "net.core.wmem_max=4194304"]
+
+
+def test_ranges_that_only_getsubids_knows_count(tmp_path, monkeypatch):
+    monkeypatch.setattr(id_maps, "FILES", {"newuidmap": tmp_path / "subuid", "newgidmap": tmp_path / "subgid"})
+    monkeypatch.setenv("PATH", str(tmp_path))
+    assert "subuid has no range" in id_maps.missing_range()
+    (tmp_path / "getsubids").write_text('#!/bin/sh\n[ "$1" != -g ] && echo "0: $1 2147483648 65536"\n')
+    (tmp_path / "getsubids").chmod(0o755)
+    assert "subgid has no range" in id_maps.missing_range()
