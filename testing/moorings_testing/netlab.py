@@ -30,6 +30,8 @@ WORLD = "172.30.0.1"
 NODE = "172.30.0.2"
 WORLD6 = "fd30::1"
 NODE6 = "fd30::2"
+_SOURCE_PORTS = itertools.cycle(range(20000, 30000))
+"""The kernel draws ports at random. One that it had drawn before would continue that flow, which conntrack still leads to its server"""
 
 
 def end_tunnel_daemons(netns: str) -> None:
@@ -212,11 +214,10 @@ class Lab(Net):
         return self.call(where, lambda: socket.socket(family, kind, protocol))
 
     def udp(self, where: str, address: str, port: int, timeout: float = 3, source: int = 0) -> str:
-        """As tcp, by one datagram and its answer."""
+        """As tcp, by one datagram and its answer. Without a source port, that is a new flow."""
         with self.socket(where, address, socket.SOCK_DGRAM) as sock:
             sock.settimeout(timeout)
-            if source:
-                sock.bind(("", source))
+            sock.bind(("", source or next(_SOURCE_PORTS)))
             sock.connect((address, port))
             sock.send(b"?")
             return sock.recv(200).decode()
