@@ -288,6 +288,12 @@ def place(name: str, nodes: tuple[LabNode, ...], taken: Collection[IPv4Network],
     )
 
 
+def range_of(block: IPv4Network, within: str) -> IPv4Network:
+    """Return the range from which a lab's block was taken. within: as for `choose`."""
+    ranges = map(IPv4Network, [within] if within else DEFAULT_RANGES)
+    return next((cidr for cidr in ranges if cidr.supernet_of(block)), block)
+
+
 def _free_in(cidr: IPv4Network, name: str, taken: Collection[IPv4Network], length: int) -> Iterator[Layout]:
     """Yield the free blocks of a range. The name decides which is first, so that a lab that is made again has the same addresses."""
     obstacles = [other for other in taken if other.overlaps(cidr)]

@@ -6,7 +6,8 @@ import asyncio
 import gc
 import os
 import time
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -114,21 +115,10 @@ def up(
     preflight.check(name, text, str(file or "cluster.yaml"))
     if file:
         text = with_absolute_manifests(text, file)
+    create = blueprint.up if blueprint else lab_lifecycle.up
     begun: list[str] = []
-    started = time.time()
-    with ended_by_signals():
-        try:
-            create = blueprint.up if blueprint else lab_lifecycle.up
-            lab = asyncio.run(create(name, text, wait, unnamed=unnamed, publish=publish, begun=begun.append))
-        except BaseException as error:
-            try:
-                if begun and failures and isinstance(error, Exception):
-                    _save_failure(name, failures, started, error)
-            finally:
-                if begun and not retain and layout.load(name) is not None:
-                    _undo(name)
-                    _without_hint_at_logs(error)
-            raise
+    with ended_by_signals(), _undone_on_failure(name, begun, failures, retain=retain):
+        lab = asyncio.run(create(name, text, wait, unnamed=unnamed, publish=publish, begun=begun.append))
     if not begun:
         from moorings_labs.faults import keeper_process
 
@@ -139,6 +129,25 @@ def up(
     if lab.platform:
         like_options.say_how_to_use(lab, file)
     gc.freeze()  # the process is about to end, and its last collections would visit every imported object
+
+
+@contextmanager
+def _undone_on_failure(name: str, begun: list[str], failures: Path | None, *, retain: bool) -> Iterator[None]:
+    """Save and remove a lab whose creation fails in the block. begun: gets the name if the lab is new."""
+    from moorings_labs import layout
+
+    started = time.time()
+    try:
+        yield
+    except BaseException as error:
+        try:
+            if begun and failures and isinstance(error, Exception):
+                _save_failure(name, failures, started, error)
+        finally:
+            if begun and not retain and layout.load(name) is not None:
+                _undo(name)
+                _without_hint_at_logs(error)
+        raise
 
 
 def _with_version(text: str, version: str | None, source: str) -> str:
@@ -191,13 +200,14 @@ def _start_network_builder() -> None:
 
 
 def _save_failure(name: str, root: Path, started: float, error: Exception) -> None:
-    """Export a lab in which a node has started; before that, the error says all there is."""
+    """Export a lab in which a node has started. Before that, or behind the machine's firewall, the error says all there is."""
     from moorings_core.base.terminal.progress import say
     from moorings_labs import layout
+    from moorings_labs.access.reachability import Filtered
     from moorings_labs.picture.timeline_page import Failure
     from moorings_labs.pytest_support import failure_folder
 
-    if layout.load(name) is None or not any(layout.find(name).root.glob("nodes/*/logs/*.log")):
+    if isinstance(error, Filtered) or layout.load(name) is None or not any(layout.find(name).root.glob("nodes/*/logs/*.log")):
         return
     failure = Failure(f"up {name}", started, None, time.time(), str(error), str(error))
     try:
@@ -208,9 +218,9 @@ def _save_failure(name: str, root: Path, started: float, error: Exception) -> No
 
 def _without_hint_at_logs(error: BaseException) -> None:
     """They have gone with the lab."""
-    text, hint, _ = str(error).partition("\nNext: moorings logs ")
+    text, hint, _ = str(error).partition("Next: moorings logs ")
     if hint and len(error.args) == 1:
-        error.args = (f"{text}\nNext: run `up` with --retain, and then `moorings logs`",)
+        error.args = (f"{text}Next: run `up` with --retain, and then `moorings logs`",)
 
 
 def _undo(name: str) -> None:

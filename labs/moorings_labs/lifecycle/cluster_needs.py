@@ -5,16 +5,19 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 
+from moorings_core.base import file_lock
 from moorings_core.config import load_text
 from moorings_core.config.needs import all_needs, needs_of
 from moorings_core.config.validation import validate
 from moorings_core.kubernetes.simulated_nodes.stage_loading import load_stages
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
+from moorings_labs.access import link_trial
 from moorings_labs.egress import mode
 from moorings_labs.host import doctor
-from moorings_labs.layout import NameTaken
+from moorings_labs.layout import NameTaken, NoSubnet
 from moorings_labs.networking import network
 from moorings_labs.node import etcd_member
 from moorings_labs.upstream import cache
@@ -30,7 +33,31 @@ def checks(text: str, source: str) -> list[doctor.Check]:
     names = set(_needed_names(config))
     rules = doctor.rules_check(config)
     general = [rules if check.name == rules.name else replace(check, needed=check.needed or check.name in names) for check in doctor.CHECKS]
-    return [*general, doctor.Check("cluster file", partial(refusal, text, source), "labs from this file", needed=True)]
+    return [
+        *general,
+        access_check(config),
+        doctor.Check("cluster file", partial(refusal, text, source), "labs from this file", needed=True),
+    ]
+
+
+def access_check(config: ClusterConfig) -> doctor.Check:
+    """Return the check that this machine would reach the server of a new lab. It comes last, as it takes up a subnet for a moment."""
+    return doctor.Check("access", partial(_access_problem, config), "kubectl and `up`", needed=True, is_last=True)
+
+
+def _access_problem(config: ClusterConfig) -> str:
+    if reason := doctor.lacking_rights():
+        return reason
+    try:
+        with file_lock.exclusive(Path("/proc/self/ns/net")):  # two commands would choose the same addresses
+            state = preflight.choose("", config, network.used())
+            return link_trial.problem(state.block, config)
+    except NoSubnet as error:
+        return "" if config.lab.subnet else str(error)  # a range of its own may be in use by this very lab
+    except NameTaken:
+        return ""
+    except (MooringsError, OSError) as error:
+        return f"it can't be checked: {error}"
 
 
 def _needed_names(config: ClusterConfig) -> Iterator[str]:
@@ -55,8 +82,9 @@ def _needed_names(config: ClusterConfig) -> Iterator[str]:
 def refusal(text: str, source: str) -> str:
     """Return why `up` would refuse a file, or "". That runs each backend's own check, so backends of other packages are covered."""
     try:
-        rootless_limits.require(load_text(text, source))
-        if (config := load_text(text, source)).lab.kubernetes.upstream:
+        config = load_text(text, source)
+        rootless_limits.require(config)
+        if config.lab.kubernetes.upstream:
             lab_needs.require_for_upstream(config.lab.kubernetes.upstream)
             upstream_addons.require_room(config)
             cache.require_obtainable(config.lab.kubernetes)

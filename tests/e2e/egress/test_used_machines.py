@@ -1,5 +1,6 @@
 """Labs on machines that have a firewall, a VPN or a proxy, that change networks, and that reboot."""
 
+import json
 import re
 
 import pytest
@@ -19,9 +20,15 @@ set +e; . $(find {ROOT}/build/ufw/ -name ufw-init-functions -type f); ufw_start
 """
 
 
+def failed_checks(machine, options=""):
+    report = json.loads(machine.run(f"moorings doctor -o json {options}", check=False).stdout)
+    return {check["name"]: check["problem"] for check in report["checks"] if check["verdict"] == "FAILED"}
+
+
 def test_beside_ufw_on_a_subnet_of_the_users_choice(machine, world):
     world.page(machine.netns, ("0.0.0.0", 8000), "machine")
     machine.run(UFW)
+    assert failed_checks(machine) == {}
     machine.run("echo 0 2147483647 >/proc/sys/net/ipv4/ping_group_range")  # systemd's default
     machine.up(subnet="172.31.9.0/24", sections={"network": {"backend": "routed", "podCIDRs": ["10.200.0.0/16"]}})
     machine.pod("client")
@@ -120,7 +127,9 @@ def test_a_vpn_that_takes_all_traffic_is_named_with_a_command_that_helps(machine
     machine.run(f"ip route add 0.0.0.0/1 via {ROUTER}; ip route add 128.0.0.0/1 via {ROUTER}")
     machine.cluster_file()
     refusal = machine.run("moorings up -f cluster.yaml --name $LAB", check=False).stderr
+    assert failed_checks(machine)["access"] in refusal
     machine.run(re.search(r"`(ip rule add .*)`", refusal)[1])
+    assert failed_checks(machine) == {}
     machine.up()
     assert machine.output("kubectl get nodes -o name") == "node/node-1"
 
@@ -131,3 +140,21 @@ def test_a_firewall_that_drops_the_labs_subnet_is_named(machine):
     done = machine.run("moorings up $LAB --wait 2", check=False)
     assert done.returncode == 3
     assert "a firewall or a fault drops 100.64.7.0/24" in done.stderr
+
+
+@pytest.mark.parametrize("rule", ["OUTPUT -d", "INPUT -s"])
+def test_doctor_and_up_name_a_firewall_that_drops_new_labs(machine, rule):
+    machine.run(f"iptables -A {rule} 198.19.128.0/17 -j DROP")
+    before = machine.state()
+    assert "firewall drops its own connections to 198.19.128.0/17" in failed_checks(machine)["access"]
+    assert machine.state() == before
+
+    machine.cluster_file()
+    done = machine.run("moorings up -f cluster.yaml --name $LAB", check=False)
+    assert "a firewall or a fault drops 198.19." in done.stderr
+    assert "logs and objects" not in done.stderr, "reading them would wait for the API"
+
+    machine.cluster_file(subnet="172.31.9.0/24")
+    assert failed_checks(machine, "-f cluster.yaml") == {}
+    machine.up(subnet="172.31.9.0/24")
+    assert failed_checks(machine, "-f cluster.yaml") == {}
