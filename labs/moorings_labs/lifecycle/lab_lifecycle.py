@@ -96,12 +96,7 @@ async def up(
     way_out = egress.plan(config, variables, open_by_default=state.open_by_default if state else platform is None)
     lab_needs.require(config)
     if state is None:
-        name_validation.check_lab(name)
-        lab_needs.require_store(config)
-        port_publishing.probe(
-            Layout(name, 0),
-            port_publishing.check([*port_publishing.of_nodes(config.lab.nodes), *publish], [n.name for n in config.lab.nodes]),
-        )
+        _require_creatable(name, config, publish)
     programs = await _upstream_programs(name, text, config, platform)
     with locked(name):
         if begun is not None and layouts.load(name) is None:
@@ -155,6 +150,14 @@ async def up(
         lab = await _complete_cluster(lab, name, text, starting, timeout)
         replace(lab.state, incomplete=False).save(lab.layout)
         return lab
+
+
+def _require_creatable(name: str, config: ClusterConfig, publish: Sequence[PublishedPort]) -> None:
+    name_validation.check_lab(name)
+    lab_needs.require_store(config)
+    nodes = config.lab.nodes
+    ports = port_publishing.check([*port_publishing.of_nodes(nodes), *publish], [node.name for node in nodes])
+    port_publishing.probe(Layout(name, 0), ports)
 
 
 async def _upstream_programs(name: str, text: str, config: ClusterConfig, platform: Platform | None) -> release.Release | None:

@@ -13,7 +13,7 @@ from functools import partial
 from moorings_core.base import atomic_files
 from moorings_core.base.terminal.plans import PlanStep
 from moorings_core.base.terminal.progress import say, step
-from moorings_core.client.http import HttpClient
+from moorings_core.client import admin_client
 from moorings_core.client.resources import NODES
 from moorings_core.clusters.apply import change_plan
 from moorings_core.clusters.apply.change_plan import ApplyMethod, PlannedChange
@@ -115,15 +115,15 @@ class LabSite(Site):
 
     async def apply_own_changes(self, timeout: float) -> None:
         """Apply the section `lab` alone, for a cluster that stores no cluster file."""
-        client = HttpClient.from_kubeconfig(self.lab.layout.kubeconfig)
-        try:
+
+        async def apply(client: Client) -> None:
             changes = await self.changes(client, load_text(_last_applied(self.lab.layout)), self.wanted)
             for planned in changes:
                 say(str(planned))
             for each in self.steps_after(client, changes, timeout):
                 await each.run()
-        finally:
-            await client.close()
+
+        await admin_client.connected(self.lab.layout.kubeconfig, apply)
 
     async def _load_images(self, images: Sequence[str]) -> None:
         await image_loading.load(find_lab(self.lab.state.name), images)

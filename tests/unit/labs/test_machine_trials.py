@@ -41,8 +41,10 @@ async def test_a_refused_rule_ends_the_wait_for_nodes(monkeypatch):
 
 
 async def test_nodes_that_are_on_time_cost_no_trial(monkeypatch):
-    monkeypatch.setattr(rules, "problem", lambda trials: "refused")
+    tried = []
+    monkeypatch.setattr(rules, "problem", tried.append)
     await machine_watch.unless_refused(asyncio.sleep(0), ClusterConfig())
+    assert tried == []
 
 
 def test_low_inotify_limits_are_raised_and_high_ones_stay(tmp_path, monkeypatch, capsys):
