@@ -1,24 +1,26 @@
 """ClusterNetworkPolicy in the standalone CNI under upstream's API server, with the documented rights and the published CRD."""
 
 import contextlib
+import subprocess
 import sys
+from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 import pytest
 import yaml
 
 sys.path.insert(0, str(Path(__file__).parents[2] / "netns/cni"))
 
-from cni_support import Fabric, until
+from cni_support import Fabric, Node, Pod, until
 
+import moorings_testing
 from moorings_core.kernel.namespaces import call_in
 from tests.conformance_policy.__main__ import CRD
 from tests.differential import peers
 from tests.support.policy_objects import ALL, cluster_policy, rule
-from tests.support.traffic import Echo
+from tests.support.traffic import Echo, ask_udp
 from tests.upstream.control_plane.programs import token_kubeconfig
-
-from .test_on_upstream import World, reaches
 
 pytestmark = [pytest.mark.netns, pytest.mark.oracle]
 CRDS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
@@ -34,7 +36,7 @@ EARLIER_RIGHTS = [
 NEW_RIGHT = {"apiGroups": ["policy.networking.k8s.io"], "resources": ["clusternetworkpolicies"], "verbs": ["list", "watch"]}
 
 
-class WithoutControllers(World):
+class WithoutControllers:
     """One node, whose CNI has the token of a service account."""
 
     def __init__(self, directory, stack):
@@ -50,6 +52,47 @@ class WithoutControllers(World):
         token = self.ask("POST", "/api/v1/namespaces/ns/serviceaccounts/default/token", {"spec": {}})["status"]["token"]
         self.kubeconfig = token_kubeconfig(directory / "kubeconfig", f"https://{self.server.address}:{self.peer.port}", token)
 
+    def ask(self, method: str, path: str, body: Any = None, **headers: str) -> Any:
+        """Ask the API server as administrator."""
+        found = call_in(self.server.path, lambda: self.peer.ask(peers.Request(method, path, body, headers)))
+        assert found.code in (200, 201), found.body
+        return found.body
+
+    def say(self, path: str, status: dict[str, Any]) -> None:
+        """Say what a kubelet would say."""
+        self.ask("PATCH", f"{path}/status", {"status": status}, **{"Content-Type": "application/merge-patch+json"})
+
+    def join(self, node: Node) -> None:
+        """Make the Node, and be its kubelet."""
+        self.ask("POST", "/api/v1/nodes", {"metadata": {"name": node.name}})
+        ready = {"addresses": [{"type": "InternalIP", "address": node.address}], "conditions": [{"type": "Ready", "status": "True"}]}
+        self.say(f"/api/v1/nodes/{node.name}", ready)
+
+    @contextlib.contextmanager
+    def serving(self, node: Node, log: Path) -> Iterator[None]:
+        """Run the pod network of a node, alone."""
+        where = {"--root": node.root, "--run": node.run_dir, "--bin-dir": node.root / "cni/bin", "--conf-dir": node.conflist.parent}
+        options = [str(word) for pair in where.items() for word in pair]
+        command = [sys.executable, "-m", "moorings_core.cli", "cni", "serve", "--kubeconfig", str(self.kubeconfig)]
+        command += ["--node-name", node.name, "--node-ip", node.address, "--inside", "10.64.0.0/16", *options]
+        with log.open("wb") as out:
+            process = subprocess.Popen(["nsenter", f"--net={node.path}", *command], stdout=out, stderr=out)
+        try:
+            until(lambda: node.serves() or process.poll() is not None, 60, f"{node.name} serves")
+            assert process.poll() is None, log.read_text()
+            yield
+        finally:
+            process.terminate()
+            process.wait(20)
+
+    def pod(self, node: Node) -> Pod:
+        """Wire a pod, and make its object."""
+        pod = node.pod()
+        self.ask("POST", "/api/v1/namespaces/ns/pods", moorings_testing.pod(pod.id, "ns", labels={"node": node.name}, node=node.name))
+        pod.add()
+        self.say(f"/api/v1/namespaces/ns/pods/{pod.id}", {"phase": "Running", "podIP": pod.ip, "podIPs": [{"ip": pod.ip}]})
+        return pod
+
     def grant(self, name, rules):
         self.ask("POST", f"{RBAC}/clusterroles", {"metadata": {"name": name}, "rules": rules})
         role = {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": name}
@@ -61,6 +104,12 @@ class WithoutControllers(World):
         self.ask("POST", CRDS, yaml.safe_load(CRD.read_text()))
         until(lambda: call_in(self.server.path, lambda: self.peer.ask(peers.Request("GET", POLICIES))).code == 200, what="the CRD")
         self.ask("POST", POLICIES, cluster_policy("deny", "Admin", 1, ALL, {"ingress": [rule("Deny", "from", ALL)]}))
+
+
+def reaches(one: Pod, other: Pod) -> bool:
+    with contextlib.suppress(OSError):
+        return ask_udp(one.path, other.ip, timeout=0.3) == one.ip
+    return False
 
 
 @pytest.mark.timeout(600)

@@ -16,11 +16,10 @@ from moorings_core.base.pki.authority import Authority
 from moorings_core.base.pki.kubeconfig import kubeconfig
 from moorings_labs import layout as layouts
 from moorings_labs.cluster import Cluster
-from moorings_labs.pytest_plugin import MOORINGS, Watchdog, take_down
-from tests.differential import peers
+from moorings_labs.pytest_plugin import MOORINGS, Watchdog, take_down, temporary_lab
+from tests.support import upstream_versions
 
-from .hollow import HollowNodes
-from .programs import PROGRAMS, UPSTREAM, ControlPlane, Keys, token_kubeconfig
+from .programs import PROGRAMS, UPSTREAM, ControlPlane, Keys
 
 PODS = "10.64.0.0/16"
 FILE = f"""
@@ -44,20 +43,8 @@ def need(*names: str) -> None:
 
 
 @dataclass(frozen=True, slots=True)
-class Upstream(Cluster):
-    """Upstream's API server with hollow nodes, driven the same way: it shows what its own controllers log."""
-
-    file: Path = Path()
-
-    @property
-    def kubeconfig(self) -> Path:
-        """The administrator's kubeconfig."""
-        return self.file
-
-
-@dataclass(frozen=True, slots=True)
 class Driven:
-    """A cluster, and upstream's control plane that drives it."""
+    """A lab, and upstream's control plane that drives it."""
 
     cluster: Cluster
     plane: ControlPlane
@@ -95,31 +82,11 @@ def on_moorings(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Driven]:
 
 
 @pytest.fixture(scope="session")
-def on_upstream(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Driven]:
-    """Return upstream's API server with hollow nodes."""
-    need(*PROGRAMS, "kube-apiserver", "etcd")
-    directory = tmp_path_factory.mktemp("upstream")
-    peer = peers.upstream(directory / "peer")
-    url = f"https://127.0.0.1:{peer.port}"
-    file = token_kubeconfig(directory / "kubeconfig", url, peers.TOKEN)
-    (directory / "ca.crt").write_bytes(Authority.create("upstream").cert_pem)
-    own = Keys(dict.fromkeys(PROGRAMS, file), peer.directory / "sa.key", directory / "ca.crt")
-    plane, nodes = ControlPlane(directory, own, PODS), HollowNodes(peer)
-    try:
-        plane.start()
-        nodes.start()
-        yield Driven(Upstream("upstream", file), plane)
-    finally:
-        plane.close()
-        nodes.close()
-        peer.close()
-
-
-@pytest.fixture(params=["moorings", pytest.param("upstream", marks=pytest.mark.oracle)])
-def driven(request: pytest.FixtureRequest) -> Driven:
-    """Return the cluster of one API server, then that of the other."""
-    found: Driven = request.getfixturevalue(f"on_{request.param}")
-    return found
+def on_upstream(request: pytest.FixtureRequest) -> Iterator[Cluster]:
+    """Return a lab that is upstream's throughout: it shows what the controllers log under their own API server."""
+    lab = {"kubernetes": upstream_versions.section(), "nodes": [{"count": 3}]}
+    with temporary_lab({"network": {"podCIDRs": [PODS]}, "storage": [], "lab": lab}, request) as cluster:
+        yield cluster
 
 
 def keys(name: str, directory: Path) -> Keys:
@@ -141,7 +108,9 @@ def keys(name: str, directory: Path) -> Keys:
     return Keys(found, accounts, root / "pki" / "ca.crt", root / "pki" / "ca.key")
 
 
-@pytest.fixture
-def lab(driven: Driven) -> Cluster:
-    """Return the cluster."""
-    return driven.cluster
+@pytest.fixture(params=["moorings", pytest.param("upstream", marks=pytest.mark.oracle)])
+def lab(request: pytest.FixtureRequest) -> Cluster:
+    """Return the cluster of one API server, then that of the other."""
+    if request.param == "upstream":
+        return request.getfixturevalue("on_upstream")
+    return request.getfixturevalue("on_moorings").cluster

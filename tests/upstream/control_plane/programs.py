@@ -1,4 +1,4 @@
-"""Upstream's kube-controller-manager and kube-scheduler against any API server, and the kinds of error that they log."""
+"""Upstream's kube-controller-manager and kube-scheduler against moorings' API server, and the kinds of error that they log."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class Keys:
     kubeconfigs: dict[str, Path]
     accounts: Path
     authority: Path
-    authority_key: Path | None = None
+    authority_key: Path
 
 
 class ControlPlane:
@@ -49,9 +49,8 @@ class ControlPlane:
             "--controllers=*,bootstrap-signer-controller,token-cleaner-controller", "--use-service-account-credentials=true",
             f"--service-account-private-key-file={keys.accounts}", f"--root-ca-file={keys.authority}", "--allocate-node-cidrs=true",
             f"--cluster-cidr={self._pods}",
+            f"--cluster-signing-cert-file={keys.authority}", f"--cluster-signing-key-file={keys.authority_key}",
         ]  # fmt: skip
-        if keys.authority_key is not None:
-            manager += [f"--cluster-signing-cert-file={keys.authority}", f"--cluster-signing-key-file={keys.authority_key}"]
         self._run("kube-controller-manager", *manager)
         self._run("kube-scheduler")
 
@@ -67,21 +66,27 @@ class ControlPlane:
         return [f"{p.args[0]}: exit code {p.returncode}" for p in self._processes if p.poll() is not None]  # type: ignore[index]
 
     def errors(self) -> set[str]:
-        """Return the kinds of error that both have logged: program, source file, and the message without what differs between runs."""
-        return {kind for program in PROGRAMS for kind in self._kinds(program)}
-
-    def _kinds(self, program: str) -> Iterator[str]:
-        for line in (self.directory / f"{program}.log").read_text(errors="replace").splitlines():
-            if found := ERROR.match(line):
-                text = found[2]
-                for pattern, word in MASKS:
-                    text = pattern.sub(word, text)
-                yield f"{program} {found[1]}: {text}"
+        """Return the kinds of error that both have logged."""
+        return error_kinds({program: self.directory / f"{program}.log" for program in PROGRAMS})
 
     def _run(self, program: str, *flags: str) -> None:
         command = [str(UPSTREAM / program), f"--kubeconfig={self._keys.kubeconfigs[program]}", "--secure-port=0", "--v=2", *flags]
         with (self.directory / f"{program}.log").open("ab") as log:
             self._processes.append(subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL))
+
+
+def error_kinds(logs: dict[str, Path]) -> set[str]:
+    """Return the errors in the programs' logs: program, source file, and the message without what differs between runs."""
+    return {kind for program, log in logs.items() for kind in _kinds(program, log)}
+
+
+def _kinds(program: str, log: Path) -> Iterator[str]:
+    for line in log.read_text(errors="replace").splitlines():
+        if found := ERROR.match(line):
+            text = found[2]
+            for pattern, word in MASKS:
+                text = pattern.sub(word, text)
+            yield f"{program} {found[1]}: {text}"
 
 
 def token_kubeconfig(path: Path, url: str, token: str) -> Path:

@@ -8,9 +8,12 @@ from pathlib import Path
 
 import pytest
 
+from moorings_labs import layout
 from moorings_labs.cluster import Cluster
+from moorings_labs.node import node_files
 
 from .conftest import Driven
+from .programs import PROGRAMS, error_kinds
 
 RACES = Path(__file__).with_name("races.txt")
 IMAGE = "moorings.dev/busybox:1"
@@ -111,8 +114,12 @@ def test_a_namespace_goes_with_all_that_is_in_it(lab: Cluster) -> None:
 
 
 @pytest.mark.oracle
-def test_its_logs_have_no_error_that_upstream_s_own_api_server_does_not_cause(on_moorings: Driven, on_upstream: Driven) -> None:
-    assert not on_moorings.plane.dead() + on_upstream.plane.dead()
-    ours, theirs = on_moorings.plane.errors(), on_upstream.plane.errors()
+def test_its_logs_have_no_error_that_upstream_s_own_api_server_does_not_cause(on_moorings: Driven, on_upstream: Cluster) -> None:
+    assert not on_moorings.plane.dead()
+    reference = layout.find(on_upstream.name)
+    names = {program: program.removeprefix("kube-") for program in PROGRAMS}
+    assert not any(node_files.ends(reference, "server", name) for name in names.values())
+    ours = on_moorings.plane.errors()
+    theirs = error_kinds({program: reference.node_root("server") / f"logs/{name}.log" for program, name in names.items()})
     races = [re.compile(line) for line in RACES.read_text().splitlines() if line and not line.startswith("#")]
     assert not sorted(kind for kind in ours - theirs if not any(race.search(kind) for race in races))

@@ -1,7 +1,14 @@
 """`moorings proxy --dns-config` under upstream's API server, with the rights that docs/guides/dns-names.md lists."""
 
 import contextlib
-from dataclasses import replace
+import json
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
 
 import dns.exception
 import dns.message
@@ -13,9 +20,8 @@ from moorings_testing import netlab
 from tests.differential import peers
 from tests.support.token_kubeconfig import KUBECONFIG
 
-from .test_on_upstream import NODE, World
-
 pytestmark = [pytest.mark.netns, pytest.mark.oracle, pytest.mark.timeout(600)]
+NODE = "n1"
 GRANTS = """
 create serviceaccount proxy
 create clusterrolebinding proxy --clusterrole=system:node-proxier --serviceaccount=kube-system:proxy
@@ -31,6 +37,47 @@ services:
     hosts: {nas.example: [%s]}
     rewrites: {api.example: kubernetes.default.svc.cluster.local}
 """
+
+
+@dataclass
+class World:
+    """A node and pods of namespaces, upstream's API server in the node's, and a client of it."""
+
+    lab: netlab.Lab
+    directory: Path
+    kubeconfig: Path
+
+    def kubectl(self, *words: str, given: object = None, check: bool = True) -> str:
+        """Run kubectl where the server is."""
+        command = ["ip", "netns", "exec", f"{self.lab.prefix}-node", "kubectl", "--kubeconfig", str(self.kubeconfig), *words]
+        text = json.dumps(given) if given is not None else ""
+        done = subprocess.run(command, input=text, capture_output=True, text=True, timeout=60)
+        assert not check or done.returncode == 0, done.stderr
+        return done.stdout
+
+    def status(self, kind: str, name: str, status: dict[str, Any]) -> None:
+        """Say what a kubelet would say."""
+        self.kubectl("patch", kind, name, "--subresource=status", "--type=merge", "-p", json.dumps({"status": status}))
+
+    @contextlib.contextmanager
+    def proxy(self, *more: str) -> Iterator[subprocess.Popen[bytes]]:
+        """Run our proxy in the node."""
+        command = [sys.executable, "-m", "moorings_core.cli", "proxy", "--kubeconfig", str(self.kubeconfig), "--hostname-override", NODE]
+        with (self.directory / "proxy.log").open("ab") as log:
+            inside = ["ip", "netns", "exec", f"{self.lab.prefix}-node", *command, *more]
+            process = subprocess.Popen(inside, stdout=log, stderr=log, stdin=subprocess.DEVNULL)
+        try:
+            yield process
+        finally:
+            process.terminate()
+            process.wait(20)
+
+    def until(self, what: Callable[[], object], seconds: float = 40) -> None:
+        """Wait until what() is true."""
+        end = time.monotonic() + seconds
+        while not what():
+            assert time.monotonic() < end, (self.directory / "proxy.log").read_text(errors="replace")[-3000:]
+            time.sleep(0.05)
 
 
 def test_the_proxy_replaces_kube_dns_and_follows_its_file(tmp_path):

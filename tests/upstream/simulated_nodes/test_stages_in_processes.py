@@ -4,18 +4,30 @@ from __future__ import annotations
 
 import json
 from contextlib import closing
+from dataclasses import dataclass
+from pathlib import Path
 
 import pytest
 import yaml
 
+from moorings_labs.cluster import Cluster
 from moorings_labs.pytest_plugin import MOORINGS
 from tests.differential import peers
 from tests.unit.simulated_nodes.test_stage_custom_kinds import MISSING, applying, definition, finishing
-from tests.upstream.control_plane.conftest import Upstream, need
+from tests.upstream.control_plane.conftest import need
 from tests.upstream.control_plane.programs import token_kubeconfig
 
 pytestmark = [pytest.mark.oracle, pytest.mark.timeout(300)]
 LAB = {"nodes": [{"runtime": "simulated"}], "simulation": {"stages": [applying(), finishing(statusPatchAs={"username": "ann"})]}}
+
+
+@dataclass(frozen=True, slots=True)
+class BareServer(Cluster):
+    file: Path = Path()
+
+    @property
+    def kubeconfig(self):
+        return self.file
 
 
 @pytest.fixture(params=["moorings", "upstream"])
@@ -32,7 +44,7 @@ def cluster(request, tmp_path):
             (data / "pki" / "tokens.csv").write_text(peers.TOKENS)
             peer.start(*MOORINGS, "server", "--config", file, "--data", data, "--advertise", "127.0.0.1", "--bind", "127.0.0.1")
         peer.wait_ready()
-        yield Upstream(request.param, kubeconfig)
+        yield BareServer(request.param, kubeconfig)
 
 
 def test_a_custom_resource_is_applied_and_gets_its_status_from_a_user(cluster):

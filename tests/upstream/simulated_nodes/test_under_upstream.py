@@ -4,19 +4,18 @@ from __future__ import annotations
 
 import json
 import subprocess
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
 import yaml
 
-from moorings_core.base.pki.authority import Authority
-from moorings_labs.pytest_plugin import MOORINGS
-from tests.differential import peers
-from tests.upstream.control_plane.conftest import Upstream, need
-from tests.upstream.control_plane.programs import PROGRAMS, UPSTREAM, ControlPlane, Keys, token_kubeconfig
+from moorings_labs.pytest_plugin import MOORINGS, temporary_lab
+from tests.support import upstream_versions
+from tests.upstream.control_plane.conftest import need
+from tests.upstream.control_plane.programs import UPSTREAM
 
-pytestmark = [pytest.mark.oracle, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.lab, pytest.mark.oracle, pytest.mark.timeout(300)]
 HELLO = Path(__file__).parents[3] / "labs" / "examples" / "hello-10000.yaml"
 FILE = """
 lab:
@@ -27,20 +26,15 @@ KWOKS = [f"--stages={UPSTREAM}/kwok-stages/{name}" for name in ("node/fast", "no
 
 
 @pytest.fixture(scope="module")
-def upstream(tmp_path_factory):
-    need(*PROGRAMS, "kube-apiserver", "etcd", "kwok-stages")
-    directory = tmp_path_factory.mktemp("upstream")
-    with ExitStack() as started:
-        peer = peers.upstream(directory / "peer")
-        started.callback(peer.close)
-        file = token_kubeconfig(directory / "kubeconfig", f"https://127.0.0.1:{peer.port}", peers.TOKEN)
-        (directory / "ca.crt").write_bytes(Authority.create("upstream").cert_pem)
-        plane = ControlPlane(
-            directory, Keys(dict.fromkeys(PROGRAMS, file), peer.directory / "sa.key", directory / "ca.crt"), "10.244.0.0/16"
-        )
-        started.callback(plane.close)
-        plane.start()
-        yield Upstream("upstream", file)
+def upstream(request):
+    need("kwok-stages")
+    lab = {
+        "profile": "default",
+        "kubernetes": upstream_versions.section(backends=False),
+        "nodes": [{"name": "server", "roles": ["server"]}],
+    }
+    with temporary_lab({"network": {"podCIDRs": ["10.244.0.0/16"]}, "lab": lab}, request) as cluster:
+        yield cluster
 
 
 @contextmanager
