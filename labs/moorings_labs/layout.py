@@ -15,6 +15,8 @@ from moorings_core.ports.topology import TopologyConfig
 
 ROOT = "MOORINGS_LAB_ROOT"
 PREFIX = "moor"
+TRIAL_LINK_PREFIX = f"{PREFIX}-t"
+"""Of the link with which `doctor` tries the firewall. No lab's id begins with a t"""
 DAEMON = ".egress"
 """The process of an open lab has a directory and a cgroup as if it were a node; no node can have this name"""
 FAULT_KEEPER = ".faults"

@@ -13,7 +13,7 @@ from moorings_core.kernel import namespaces
 from moorings_core.kernel.rtnetlink import Connection, add_address, connect, delete_link, set_link
 from moorings_core.kernel.rtnetlink.messages import VethEnd, add_veth
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_labs.layout import PREFIX, range_of
+from moorings_labs.layout import TRIAL_LINK_PREFIX, range_of
 
 from . import reachability
 
@@ -36,15 +36,12 @@ def problem(subnet: IPv4Network, config: ClusterConfig) -> str:
             return reachability.diverted(all_subnets)
         if reachability.connects(address, port):
             return ""
-    return (
-        f"this machine's firewall drops its own connections to {all_subnets}. "
-        f"Allow the links {PREFIX}-* (see `nft list ruleset`), or set lab.subnet to a range that it allows"
-    )
+    return f"this machine's firewall drops connections to {all_subnets}, or their replies. {reachability.FIREWALL_REMEDY}"
 
 
 @contextmanager
 def _linked_namespace(machine: IPv4Interface, server: IPv4Interface) -> Iterator[int]:
-    machine_end = VethEnd(f"{PREFIX}-t{os.getpid()}", "02:00:00:00:00:01")
+    machine_end = VethEnd(f"{TRIAL_LINK_PREFIX}{os.getpid()}", "02:00:00:00:00:01")
     with ExitStack() as held:
         netns = namespaces.call_in_new(lambda: os.open(namespaces.own(), os.O_RDONLY))
         held.callback(os.close, netns)

@@ -6,10 +6,14 @@ from ipaddress import IPv4Network
 
 from moorings_core.kernel.namespaces import call_in
 from moorings_labs.lab import Lab, LabError, LabTimeout
-from moorings_labs.layout import range_of
+from moorings_labs.layout import PREFIX, range_of
 from moorings_labs.networking import network
 
 CONNECT_SECONDS = 2.0
+FIREWALL_REMEDY = (
+    f"Allow the links {PREFIX}-* in the firewall's output and input chains (see `nft list ruleset` or `iptables -S`), "
+    "or create the lab with a lab.subnet that it allows"
+)
 
 
 class Filtered(LabTimeout):
@@ -43,7 +47,7 @@ def require_unfiltered(lab: Lab) -> None:
     if from_node() and not from_machine() and from_node():  # the server may have ended in between
         raise Filtered(
             f"the server runs, but this machine can't connect to it: a firewall or a fault drops {lab.state.block} on the link "
-            f"{lab.layout.access_link}. Allow that link (see `nft list ruleset`), or create the lab with another lab.subnet"
+            f"{lab.layout.access_link}. {FIREWALL_REMEDY}"
         )
 
 

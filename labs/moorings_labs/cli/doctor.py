@@ -29,13 +29,13 @@ def doctor_command(output: str, file: Path | None = None) -> None:
     from moorings_core.ports.cluster import ClusterConfig
     from moorings_core.ports.findings import Verdict
     from moorings_labs.host import doctor, rootless_checks
-    from moorings_labs.lifecycle import cluster_needs
+    from moorings_labs.lifecycle import access_check, cluster_needs
 
     checks = rootless_checks.join_and_check()
     if file:
         checks += cluster_needs.checks(read(file), str(file))
     else:
-        checks += [*doctor.CHECKS, cluster_needs.access_check(ClusterConfig())]
+        checks += [*doctor.CHECKS, access_check.of(ClusterConfig())]
     checks += doctor.addon_checks()
     findings = [finding.as_common() for finding in doctor.examine(checks)]
     failures = [check for check, finding in zip(checks, findings, strict=True) if finding.verdict is not Verdict.OK]

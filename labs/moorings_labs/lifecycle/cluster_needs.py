@@ -5,24 +5,21 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from pathlib import Path
 
-from moorings_core.base import file_lock
 from moorings_core.config import load_text
 from moorings_core.config.needs import all_needs, needs_of
 from moorings_core.config.validation import validate
 from moorings_core.kubernetes.simulated_nodes.stage_loading import load_stages
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
-from moorings_labs.access import link_trial
 from moorings_labs.egress import mode
 from moorings_labs.host import doctor
-from moorings_labs.layout import NameTaken, NoSubnet
+from moorings_labs.layout import NameTaken
 from moorings_labs.networking import network
 from moorings_labs.node import etcd_member
 from moorings_labs.upstream import cache
 
-from . import lab_needs, preflight, rootless_limits, upstream_addons
+from . import access_check, lab_needs, preflight, rootless_limits, upstream_addons
 
 
 def checks(text: str, source: str) -> list[doctor.Check]:
@@ -35,29 +32,9 @@ def checks(text: str, source: str) -> list[doctor.Check]:
     general = [rules if check.name == rules.name else replace(check, needed=check.needed or check.name in names) for check in doctor.CHECKS]
     return [
         *general,
-        access_check(config),
+        access_check.of(config),
         doctor.Check("cluster file", partial(refusal, text, source), "labs from this file", needed=True),
     ]
-
-
-def access_check(config: ClusterConfig) -> doctor.Check:
-    """Return the check that this machine would reach the server of a new lab. It comes last, as it takes up a subnet for a moment."""
-    return doctor.Check("access", partial(_access_problem, config), "kubectl and `up`", needed=True, is_last=True)
-
-
-def _access_problem(config: ClusterConfig) -> str:
-    if reason := doctor.lacking_rights():
-        return reason
-    try:
-        with file_lock.exclusive(Path("/proc/self/ns/net")):  # two commands would choose the same addresses
-            state = preflight.choose("", config, network.used())
-            return link_trial.problem(state.block, config)
-    except NoSubnet as error:
-        return "" if config.lab.subnet else str(error)  # a range of its own may be in use by this very lab
-    except NameTaken:
-        return ""
-    except (MooringsError, OSError) as error:
-        return f"it can't be checked: {error}"
 
 
 def _needed_names(config: ClusterConfig) -> Iterator[str]:

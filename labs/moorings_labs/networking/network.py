@@ -19,7 +19,7 @@ from moorings_core.kernel.wiring import process
 from moorings_core.kernel.wiring.plan import Namespace
 from moorings_core.ports.errors import MooringsError
 from moorings_labs.host import netns_exec
-from moorings_labs.layout import Layout, State
+from moorings_labs.layout import TRIAL_LINK_PREFIX, Layout, State
 from moorings_labs.topology.derivation import ACCESS_PORT
 from moorings_labs.topology.model import Device, Topology
 
@@ -85,7 +85,9 @@ def machine_bridges() -> dict[str, int]:
 def used() -> list[IPv4Network]:
     """Return the networks that this machine has routes to, in any table. Default routes are left out, as are a VPN's halves of one."""
     with connect() as connection:
-        destinations = [route.destination for route in connection.routes(socket.AF_INET, tables=ALL_TABLES)]
+        routes = connection.routes(socket.AF_INET, tables=ALL_TABLES)
+        lasting = {link.index for link in connection.links() if not link.name.startswith(TRIAL_LINK_PREFIX)}
+    destinations = [route.destination for route in routes if not route.link or route.link in lasting]
     return [destination for destination in destinations if isinstance(destination, IPv4Network) and destination.prefixlen >= 8]
 
 

@@ -146,7 +146,7 @@ def test_a_firewall_that_drops_the_labs_subnet_is_named(machine):
 def test_doctor_and_up_name_a_firewall_that_drops_new_labs(machine, rule):
     machine.run(f"iptables -A {rule} 198.19.128.0/17 -j DROP")
     before = machine.state()
-    assert "firewall drops its own connections to 198.19.128.0/17" in failed_checks(machine)["access"]
+    assert "firewall drops connections to 198.19.128.0/17" in failed_checks(machine)["access"]
     assert machine.state() == before
 
     machine.cluster_file()
@@ -158,3 +158,18 @@ def test_doctor_and_up_name_a_firewall_that_drops_new_labs(machine, rule):
     assert failed_checks(machine, "-f cluster.yaml") == {}
     machine.up(subnet="172.31.9.0/24")
     assert failed_checks(machine, "-f cluster.yaml") == {}
+    machine.run(f"iptables -A {rule} 172.31.9.0/24 -j DROP")
+    assert "drops 172.31.9.0/24" in failed_checks(machine, "-f cluster.yaml")["access"]
+    machine.run("iptables -I OUTPUT -o moor-+ -j ACCEPT; iptables -I INPUT -i moor-+ -j ACCEPT")
+    assert failed_checks(machine, "-f cluster.yaml") == failed_checks(machine) == {}
+
+
+def test_doctor_tries_the_subnet_that_up_takes_and_does_not_occupy_it(machine):
+    machine.cluster_file(sections={"metadata": {"name": machine.lab}})
+    machine.run("moorings up -f cluster.yaml")
+    address = machine.output("kubectl get nodes -o jsonpath={..addresses[0].address}")
+    machine.run(f"moorings down $LAB; iptables -A OUTPUT -d {address}/24 -j DROP")
+    assert list(failed_checks(machine, "-f cluster.yaml")) == ["access"]
+
+    machine.run("ip link add moor-t1 up type veth peer name far; ip link set far up; ip address add 172.31.9.252/31 dev moor-t1")
+    machine.up(subnet="172.31.9.0/24")
