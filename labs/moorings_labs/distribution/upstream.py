@@ -18,11 +18,13 @@ from .own import Distribution
 AFTER_SOCKET = 'until [ -S "$0" ]; do sleep 0.05; done; exec "$@"'
 """A kubelet exits if its runtime does not listen yet"""
 LACKING = (
-    *("volume", "backup", "access", "token", "upgrade", "cis", "flows", "policy suggest"),
+    *("volume", "backup", "access", "token", "upgrade", "cis"),
     *("cluster backup", "cluster backups", "cluster restore", "cluster status", "cluster report"),
     *("swap storage", "swap store", "swap dns", "swap cloud", "swap gateway"),
     *("node shutdown", "fault clock NODE", "restarts", "endpoint drain", "ready pods in an outage"),
 )
+WITH_FLOW_API = ("flows", "policy suggest")
+"""The lab's own backends don't serve that API, but the chart can, in a lab without them"""
 
 
 class Upstream(Distribution):
@@ -34,11 +36,11 @@ class Upstream(Distribution):
     node_program = "kubelet"
     ready_port = relay.PORT
     pod_logs = "logs/pods"
-    lacking = LACKING
 
     def __init__(self, layout: Layout, config: ClusterConfig) -> None:
         super().__init__(layout, config)
         self.title = f"upstream's Kubernetes {config.lab.kubernetes.upstream}"
+        self.lacking = (*LACKING, *WITH_FLOW_API) if config.lab.kubernetes.backends else LACKING
 
     @property
     def launcher(self) -> Callable[[NodePlan], Programs]:
