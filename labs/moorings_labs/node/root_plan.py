@@ -43,6 +43,8 @@ SKIPPED_PLACES = ("/proc", "/sys", "/var/lib/docker", "/var/lib/containers", "/r
 SKIPPED_TYPES = ("autofs", "devpts", "hugetlbfs", "mqueue", "nsfs", "proc", "rpc_pipefs", "sysfs")
 UNCOVERED = "/run/containerd/kernel"
 """A user namespace may mount proc and sysfs only if a mount of each has no file covered. Source: fs/namespace.c, mount_too_revealing"""
+SOCKETS = "/run/containerd/sockets"
+"""The node's sockets once more, so that a pod which mounts /run/containerd can follow the link to containerd's"""
 BARE_LAYERS = "/run/lab/layers"
 """Where a bare machine, which does not see the lab's directory, has its layers"""
 DISKS = "/dev/disk"
@@ -136,6 +138,7 @@ def prepare(layout: Layout, node: str, mounts: Sequence[LabMount]) -> RootPlan:
         *map(bind_of, mounts),
         *(own_bind(path, path.resolve()) for path in (layout.root, layout.run, root, layers_directory(root))),
         *(own_bind(root / name, path) for path, name in OWN.items()),
+        bind(layout.node_run(node), SOCKETS),
         *(bind(file, path, read_only=True) for path, file in identity.kernel_files(layout, node).items()),
         *_kernel_binds(table),
     ]
@@ -147,7 +150,7 @@ def prepare(layout: Layout, node: str, mounts: Sequence[LabMount]) -> RootPlan:
         layers=layers(table, [*empty, *OWN, *files, RESOLV_CONF, *silent_places(layout)], layout.root.parent.resolve()),
         absent=[],
         fresh=[*(("tmpfs", path) for path in empty), ("sysfs", "/sys"), ("proc", "/proc"), *_kernel_filesystems(table)],
-        links={"/run/containerd/containerd.sock": str(layout.node_run(node) / "containerd.sock")},
+        links={"/run/containerd/containerd.sock": f"{os.path.basename(SOCKETS)}/containerd.sock"},
         files=files,
         binds=sorted(binds, key=lambda mount: mount["target"].count("/")),
     )

@@ -73,8 +73,7 @@ def install_flannel(cluster):
 
 def install_beside_flannel(cluster):
     pods = cluster.get("pods")["items"]
-    socket = cluster.shell("host-1", "readlink /run/containerd/containerd.sock").strip()
-    cluster.release(VALUES | {"cni": {"runtimeSocket": socket}})
+    cluster.release(VALUES)
     assert cluster.get("pods")["items"] == pods, "no pod has restarted"
     assert "dev flannel.1" in cluster.shell("host-1", f"ip route get {web_pods(cluster)['host-2'][1]}")
 
