@@ -19,6 +19,7 @@ BEGIN = "looking for beginning of"
         ("a", f"invalid character 'a' {BEGIN} value"),
         ("{'a':1}", rf"invalid character '\'' {BEGIN} object key string"),
         ('{"a":1,}', f"invalid character '}}' {BEGIN} object key string"),
+        ("[1, ]", f"invalid character ']' {BEGIN} value"),
         ('{"a"}', "invalid character '}' after object key"),
         ('{"a":1 "b"', "invalid character '\"' after object key:value pair"),
         ('{"a":[1 2]}', "invalid character '2' after array element"),

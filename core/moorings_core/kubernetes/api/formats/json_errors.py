@@ -14,6 +14,7 @@ _WHERE = {
     "Expecting ':' delimiter": "after object key",
     "Extra data": "after top-level value",
     "Expecting property name": "looking for beginning of object key string",
+    "Illegal trailing comma before end of object": "looking for beginning of object key string",
 }
 ESCAPES = {"'": r"\'", '"': '"', "\\": r"\\", "\a": r"\a", "\b": r"\b", "\f": r"\f", "\n": r"\n", "\r": r"\r", "\t": r"\t", "\v": r"\v"}
 _NUMBERS = {"-": "in numeric literal", ".": "after decimal point in numeric literal"}
@@ -37,6 +38,8 @@ def _words(text: str, error: json.JSONDecodeError) -> str:
     left = text[error.pos :]
     if error.msg.startswith("Invalid control character"):
         return f"invalid character {_quoted(left[0])} in string literal"
+    if error.msg.startswith("Illegal trailing comma"):  # from Python 3.13 on, which points at the comma
+        left = left.removeprefix(",")
     left = left.lstrip(" \t\r\n")
     if not left or error.msg.startswith("Unterminated string"):
         return END
