@@ -20,8 +20,8 @@ PLUGIN = "kubernetes.io~local-volume"
 MKFS_SECONDS = 600
 NOTHING_FOUND = 2
 """Exit code of blkid where it knows nothing on a device"""
-_formatting = threading.Lock()
-"""Two pods that come at once find one blank device"""
+_device_locks: dict[int, threading.Lock] = {}
+"""By device number. Two pods that come at once would both format a device, or one would check it while the other mounts it"""
 
 
 class LocalVolumeError(Exception):
@@ -43,13 +43,13 @@ def prepare(volume: Object, target: Path) -> Path:
         raise LocalVolumeError(f"{str(source)!r}: only directory and block device are supported")
     if not mounts.is_mount_point(target):
         fs_type = volume["spec"]["local"].get("fsType") or DEFAULT
-        with _formatting:
-            _format_blank(source, fs_type)
-        target.mkdir(parents=True, exist_ok=True)
         options = volume["spec"].get("mountOptions") or ()
-        if fs_type == "ext4":
-            options = ext4.prepare_mount(source, options)
-        mounts.mount(source, target, fs_type, options)
+        with _device_locks.setdefault(source.stat().st_rdev, threading.Lock()):
+            _format_blank(source, fs_type)
+            target.mkdir(parents=True, exist_ok=True)
+            if fs_type == "ext4":
+                options = ext4.prepare_mount(source, options)
+            mounts.mount(source, target, fs_type, options)
     return target
 
 
