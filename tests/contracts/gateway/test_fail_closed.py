@@ -4,6 +4,7 @@ import asyncio
 import socket
 import ssl
 
+import httpx
 import pytest
 
 from moorings_core.base import patience
@@ -93,11 +94,19 @@ async def test_a_long_allowlist_for_many_hosts(world, hosts, answers):
     await world.api.client.delete(INGRESSES, name, "default")
 
 
+async def is_refused_by_http2(world, host):
+    """RFC 9113, 8.1.1, allows a status or the stream error PROTOCOL_ERROR for a malformed request. HAProxy 3 sends the latter."""
+    try:
+        return await world.who("https://x.w.test/", headers={"host": host}, http2=True) == 400
+    except httpx.RemoteProtocolError as error:
+        return "error_code:1, remote_reset:True" in str(error)
+
+
 async def test_ambiguous_requests_are_refused(world):
     await world.apply(ingress("all", rule("*.w.test")), ingress("admin", rule("admin.w.test"), annotations=OFFICE))
     for host in ("x.w.test/,admin.w.test", "x.w.test:@admin.w.test", "admin.w.test:80,x.w.test", "x.w.test..", "x.w.test:x"):
         assert (await send(world.http, host)).status == 400, host
-        assert await world.who("https://x.w.test/", headers={"host": host}, http2=True) == 400, host
+        assert await is_refused_by_http2(world, host), host
     for request in (["http://admin.w.test/"], ["/a#b"], ["/", "Host: admin.w.test"], ["/", "Content-Length : 5"], ["/", "a: \0"]):
         assert (await send(world.http, "x.w.test", *request)).status == 400, request
     assert await world.who("http://admin.w.test.:80/") == 403

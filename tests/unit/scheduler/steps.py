@@ -12,6 +12,7 @@ def steps(work, *args) -> int:
 
     def trace(frame, event, _argument):
         nonlocal count
+        frame.f_trace = trace  # Python 3.13 reports the instructions of a first call only if this is set before they are asked for
         frame.f_trace_opcodes, frame.f_trace_lines = True, False
         count += event == "opcode"
         return trace
