@@ -1,4 +1,4 @@
-"""Finds a server that can be asked, among those that a kubeconfig lists."""
+"""Finds a server that answers, among those that a kubeconfig lists."""
 
 import asyncio
 from contextlib import suppress

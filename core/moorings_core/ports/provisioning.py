@@ -200,7 +200,7 @@ class AsksAccount(Protocol):
     """A provisioner that can tell in advance whether machines can be created. `new` lists each machine's pool, so pools may repeat."""
 
     def ask_account(self, new: Sequence[PoolConfig]) -> Sequence[Finding]:
-        """Return whether the account allows these machines and their infrastructure. What can't be asked is skipped. Changes nothing."""
+        """Return whether the account allows these machines and their infrastructure. A query that fails is skipped. Changes nothing."""
 
     def billed(self, new: Sequence[PoolConfig]) -> Sequence[str]:
         """Return an entry, such as "machine e2-small", for each resource that the new machines add to the bill. Changes nothing."""
@@ -211,7 +211,7 @@ class AsksAboutExchanges(Protocol):
     """A provisioner that can tell in advance whether machines can be resized or replaced."""
 
     def ask_exchange(self, new: Sequence[PoolConfig], freed: Sequence[Machine]) -> Sequence[Finding]:
-        """Return whether the account allows some machines in place of others. What can't be asked is skipped. Changes nothing.
+        """Return whether the account allows some machines in place of others. A query that fails is skipped. Changes nothing.
 
         Args:
             new: The pool of each new machine. One that is resized is both new and freed.

@@ -51,7 +51,7 @@ class BackupHasGaps(StepFailed):
 async def open_connected(
     client: Client, connection: Object, open_repository: Callable[[Repository], ClusterRepository]
 ) -> tuple[Object, ClusterRepository]:
-    """Open or create a BackupRepository's repository. Nodes are told its ID, so one that lacks the directory does not start another."""
+    """Open or create a BackupRepository's repository. Nodes receive its ID, so one that lacks the directory does not start another."""
     settings = await repositories.stored_settings(client, connection)
     repository = open_repository(settings)
     identity = await in_thread(repository.identity)
