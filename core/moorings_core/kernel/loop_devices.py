@@ -313,8 +313,8 @@ def _status(path: str) -> Loop | None:
     except OSError as error:
         if error.errno in (errno.ENXIO, errno.ENOENT):  # detached between the listing and now
             return None
-        if error.errno in (errno.EIO, errno.ENOTCONN):  # its file is on a failed file system, which must not stop the search for others
-            return None
+        if error.errno in (errno.EIO, errno.ENOTCONN, errno.ECONNABORTED):
+            return None  # its file is on a failed file system, which must not stop the search for others
         raise
     fields = _INFO.unpack(raw)
     return Loop(path, (fields[0], fields[1]))

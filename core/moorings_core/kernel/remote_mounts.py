@@ -20,8 +20,12 @@ HELPERS = "/sbin:/usr/sbin:/usr/local/sbin"
 """Where mount(8) looks for the programs that mount a type of file system"""
 KINDS = ("nfs", "nfs4")
 ANSWER_SECONDS = 10.0
-DISCONNECTED = ("Transport endpoint is not connected", "Stale file handle", "No such file or directory")
-"""ENOTCONN, ESTALE and ENOENT, as stat(1) prints them. Ceph 16's ceph-fuse gives the last for its root once it is evicted."""
+DISCONNECTED = ("Transport endpoint is not connected", "Software caused connection abort", "Stale file handle", "No such file or directory")
+"""ENOTCONN, ECONNABORTED, ESTALE and ENOENT, as stat(1) prints them.
+
+FUSE gives the second to a call that is waiting when its process ends (Linux, fs/fuse/dev.c, fuse_abort_conn). Ceph 16's ceph-fuse gives
+the last for its root once it is evicted.
+"""
 
 
 class RemoteMountError(Exception):

@@ -1,5 +1,8 @@
 """What is done with mounts whose server does not answer, or no longer knows them."""
 
+import errno
+import os
+
 import pytest
 
 from moorings_core.kernel import mounts, remote_mounts
@@ -22,9 +25,10 @@ async def test_an_unmount_is_not_forced_while_other_pods_wait_for_the_same_file_
     assert ("--lazy" in commands[-1], "--force" in commands[-1]) == (True, is_forced)
 
 
-async def test_a_stale_mount_is_one_to_make_again(monkeypatch):
+@pytest.mark.parametrize("number", [errno.ESTALE, errno.ENOTCONN, errno.ECONNABORTED])
+async def test_a_stale_or_disconnected_mount_is_one_to_make_again(monkeypatch, number):
     async def stat(*_):
-        raise remote_mounts.RemoteMountError("stat: cannot read file system information for '/staged': Stale file handle")
+        raise remote_mounts.RemoteMountError(f"stat: cannot read file system information for '/staged': {os.strerror(number)}")
 
     monkeypatch.setattr(remote_mounts, "_run", stat)
     with pytest.raises(remote_mounts.ClientEnded):
