@@ -2,7 +2,7 @@
 
 import pytest
 
-from moorings_core.volumes.mover.sending import converge
+from moorings_core.volumes.mover.session import converge
 
 
 @pytest.mark.parametrize(
