@@ -34,7 +34,7 @@ from moorings_core.ports.client import (
     Write,
 )
 from moorings_core.ports.errors import ApiError, BadRequest, ServerTimeout, ServiceUnavailable
-from moorings_core.ports.objects import Object, Resource
+from moorings_core.ports.objects import Object, Resource, namespace_of
 
 from . import kubeconfig
 from .kubeconfig import Credentials
@@ -158,6 +158,10 @@ class HttpClient:
         """Create and return an object. Raises AlreadyExists, Invalid, Forbidden."""
         namespace = obj.get("metadata", {}).get("namespace", "")
         return await self._call("POST", resource.path(namespace, quote(name), subresource), body=obj)
+
+    async def try_create(self, resource: Resource, obj: Object) -> Object:
+        """Do as `create`, but store nothing."""
+        return await self._call("POST", resource.path(namespace_of(obj)), {"dryRun": "All"}, obj)
 
     async def update(self, resource: Resource, obj: Object, *, subresource: str = "") -> Object:
         """Replace and return an object. Raises NotFound, Conflict, Invalid."""

@@ -24,7 +24,7 @@ from moorings_core.kubernetes.api.writing.committer import Pending
 from moorings_core.kubernetes.api.writing.pod_replicas import Precedent
 from moorings_core.ports.client import Create, Delete, ObjectList, Patch, PatchType, Propagation, Update, WatchEvent, Write
 from moorings_core.ports.errors import ApiError, ServiceUnavailable
-from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.ports.objects import Key, Object, Resource, key_of, namespace_of
 from moorings_core.ports.store import PreconditionFailed, StoreUnavailable
 
 log = get_logger(__name__)
@@ -76,6 +76,11 @@ class LocalClient:
         context = self._context(size=size_up_to(LARGE_BYTES, obj))
         own = await self._core.writer.offload.call(self._user.name, context.size, deep_copy, obj)
         return await self._core.writer.create(self._core.kind(resource), namespace, own, context)
+
+    async def try_create(self, resource: Resource, obj: Object) -> Object:
+        """Do as `create`, but store nothing."""
+        context = self._context(WriteOptions(field_validation="Ignore", dry_run=True))
+        return await self._core.writer.create(self._core.kind(resource), namespace_of(obj), deep_copy(obj), context)
 
     async def update(self, resource: Resource, obj: Object, *, subresource: str = "") -> Object:
         """Replace an object, or its scale."""

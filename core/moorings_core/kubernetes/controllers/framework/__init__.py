@@ -9,7 +9,7 @@ Start at `intents`, the interface of controllers, and `controller_loop`, which r
 from .cache import Answer, Cache, View
 from .controller_loop import ControllerLoop
 from .intents import Controller, Intent, PendingEvent, Result, Watch, WorkKey
-from .reads import LiveRead, RawRead, Read
+from .reads import LiveRead, RawRead, Read, TrialCreate
 from .summaries import Summary, summarize
 from .workqueue import WorkQueue
 
@@ -25,6 +25,7 @@ __all__ = [
     "Read",
     "Result",
     "Summary",
+    "TrialCreate",
     "View",
     "Watch",
     "WorkKey",

@@ -6,6 +6,7 @@ the change brings the key back into the queue.
 """
 
 import asyncio
+import json
 import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -25,7 +26,7 @@ from .cache import Answer, Cache, View
 from .intents import Controller, PendingEvent, Result, Watch, WorkKey
 from .key_mapper import KeyMapper
 from .offload import Locks, ReadsLargeObject
-from .reads import RawRead, Read
+from .reads import RawRead, Read, TrialClient, TrialCreate
 from .workqueue import WorkQueue
 
 log = get_logger(__name__)
@@ -201,6 +202,9 @@ class ControllerLoop:
         try:
             if isinstance(question, RawRead):
                 return await self._client.document(question.path, dict(question.query))
+            if isinstance(question, TrialCreate):
+                assert isinstance(self._client, TrialClient)
+                return await self._client.try_create(question.resource, json.loads(question.body))
             if question.name:
                 return await self._client.get(question.resource, question.name, question.namespace, subresource=question.subresource)
             return await self._client.list(question.resource, question.namespace, limit=0 if question.whole else 500)

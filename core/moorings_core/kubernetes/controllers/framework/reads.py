@@ -1,8 +1,9 @@
 """Live reads that a pure reconcile asks for, where its caches may be stale or have nothing."""
 
 from dataclasses import dataclass
+from typing import Protocol, runtime_checkable
 
-from moorings_core.ports.objects import Resource
+from moorings_core.ports.objects import Object, Resource
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,4 +28,20 @@ class RawRead:
     query: tuple[tuple[str, str], ...] = ()
 
 
-Read = LiveRead | RawRead
+@dataclass(frozen=True, slots=True)
+class TrialCreate:
+    """A dry run of a creation, which shows what admission says. body: the object as JSON, because reads are keys."""
+
+    resource: Resource
+    body: str
+
+
+@runtime_checkable
+class TrialClient(Protocol):
+    """A client that can answer a `TrialCreate`."""
+
+    async def try_create(self, resource: Resource, obj: Object) -> Object:
+        """Do as `create`, but store nothing."""
+
+
+Read = LiveRead | RawRead | TrialCreate
