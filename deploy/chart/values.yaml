@@ -51,6 +51,13 @@ controller:
   migration: false # grants evicting pods, and creating pods in kube-system: a swap to or from the network `external` needs both
   resources: {requests: {cpu: 10m, memory: 96Mi}}
 
+# Carries out `moorings volume move` and `swap storage --to-class`. It needs no other component: see docs/guides/chart-moves.md.
+moves:
+  enabled: false
+  statusPort: 9650
+  resources: {requests: {cpu: 10m, memory: 96Mi}}
+  moverResources: {requests: {cpu: 10m, memory: 96Mi}} # of the pods that copy; they need 2.5 KiB more for each file
+
 cloudController:
   enabled: false
   replicas: 1 # at most one per node that nodeSelector chooses; one of them leads

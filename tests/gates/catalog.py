@@ -48,6 +48,14 @@ def _chart(name: str, files: str, programs: str, version: str = "") -> Suite:
     return Suite("upstream", name, paths, command, minutes=60, programs=f"helm {programs}".strip(), covers="deploy/chart proxy/deploy")
 
 
+def _moves(version: str) -> Suite:
+    name, command = (f"moves-{version}", f"{PYTEST} --lab-kubernetes={version}") if version else ("moves", PYTEST)
+    programs = "helm local-path-provisioner cloudnative-pg" + ("" if version else f" {CONTROL_PLANE} kubelet")
+    return Suite(
+        "upstream", name, "upstream/moves", command, minutes=90, setup="go ceph", programs=programs, covers="deploy/chart core/volumes"
+    )
+
+
 def _differential(name: str, words: str) -> Suite:
     return Suite("differential", name, command=f"python -m tests.differential {words}", setup="go", programs=API_SERVER)
 
@@ -221,6 +229,7 @@ RELEASE = (
     _chart("chart-flows", "test_flows.py", "etcd kube-apiserver"),
     _chart("chart", CHART_AND_COMMANDS, f"{CONTROL_PLANE} kubelet csi-provisioner"),
     *(_chart(f"chart-{version}", CHART_AND_COMMANDS, "csi-provisioner", version) for version in ("1.30", "1.34")),
+    *(_moves(version) for version in ("", "1.30")),
     _upstream("labs", "labs", f"{CONTROL_PLANE} kubelet kube-proxy coredns"),
     _chart("chart-parameters", "test_parameters.py", f"{CONTROL_PLANE} kubelet kube-proxy policy-conformance.test"),
     _chart("chart-ceph", "test_ceph.py", f"{CONTROL_PLANE} kubelet csi-provisioner csi-attacher csi-resizer"),

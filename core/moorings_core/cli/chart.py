@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -16,6 +18,7 @@ from .swap_options import timeout_option
 
 if TYPE_CHECKING:
     from moorings_core.client.http import HttpClient
+    from moorings_core.ports.objects import Object
     from moorings_core.swaps.backend_swap import Spec
 
 KUBECONFIG = click.option("--kubeconfig", type=EXISTING_FILE, help="the cluster's kubeconfig; default: the pod's service account")
@@ -27,6 +30,13 @@ PORTS = click.option(
     type=ChoiceWithSynonyms("network", "services", proxy="services"),
     help="a backend kind that the chart runs; repeatable",
 )
+
+
+def _json_object(context: click.Context, parameter: click.Parameter, text: str) -> Object:
+    with suppress(ValueError, RecursionError):
+        if isinstance(value := json.loads(text), dict):
+            return value
+    raise click.BadParameter("expected a JSON object")
 
 
 @click.group("chart", cls=Group)
@@ -98,6 +108,44 @@ def uninstall(kubeconfig: Path | None, ports: tuple[str, ...], timeout: float) -
     from moorings_core.processes.standalone.uninstall import uninstall as run
 
     _run(kubeconfig, lambda client: run(client, ports, timeout, say))
+
+
+@command.command()
+@KUBECONFIG
+@click.option("--image", required=True, help="the image of moorings, for the mover pods")
+@click.option("--pull-policy", default="IfNotPresent", show_default=True, help="the imagePullPolicy of the mover pods")
+@click.option("--pull-secret", "pull_secrets", multiple=True, help="a Secret for the image, in each claim's namespace; repeatable")
+@click.option("--resources", default="{}", callback=_json_object, metavar="JSON", help="the resources of a mover's container")
+@STATUS_ADDRESS
+def moves(
+    kubeconfig: Path | None, image: str, pull_policy: str, pull_secrets: tuple[str, ...], resources: Object, status_address: str
+) -> None:
+    """Carry out VolumeMoves under upstream's Kubernetes until stopped.
+
+    Example: moorings chart moves --image localhost/moorings:0.5.0
+    """
+    from moorings_core.base.supervise import until_stopped
+    from moorings_core.processes.standalone.moves import serve
+    from moorings_core.volumes.controllers.moves.upstream.movers import MoverImage
+    from moorings_core.volumes.controllers.moves.upstream.switch import Recreating
+
+    switch = Recreating(MoverImage(image, pull_policy, pull_secrets, resources))
+    _run(kubeconfig, lambda client: until_stopped(serve(client, switch, status_address)))
+
+
+@command.command()
+@KUBECONFIG
+@click.option("--metadata", required=True, callback=_json_object, metavar="JSON", help="the metadata of this pod, which name its move")
+@click.option("--address", required=True, help="the address of this pod")
+def mover(kubeconfig: Path | None, metadata: Object, address: str) -> None:
+    """Copy a volume in a mover pod until stopped. The controller of moves creates such pods.
+
+    Example: moorings chart mover --metadata JSON --address 10.244.1.7
+    """
+    from moorings_core.base.supervise import supervise, until_stopped
+    from moorings_core.volumes.mover import in_pod
+
+    _run(kubeconfig, lambda client: until_stopped(supervise("mover", lambda: in_pod.run(client, {"metadata": metadata}, address))))
 
 
 def _run(kubeconfig: Path | None, work: Callable[[HttpClient], Awaitable[None]]) -> None:

@@ -18,6 +18,11 @@ TRUST_TRACKING = click.option(
 GROW_VOLUMES = click.option(
     "--grow-volumes", is_flag=True, help="give a larger size to the volumes that would be over 90% full after their move"
 )
+UPDATE_TEMPLATE = click.option(
+    "--update-template/--keep-template",
+    default=None,
+    help="give the new class and size to the claim template of the StatefulSet; default: only under upstream's Kubernetes",
+)
 NO_WAIT = click.option("--wait/--no-wait", default=True, help="wait until the volumes have moved; the moves continue without this command")
 
 
@@ -38,3 +43,8 @@ KEEP = click.option(
 def given(**fields: Any) -> dict[str, Any]:
     """Return the options that the user has given."""
     return {name: value for name, value in fields.items() if value is not None and value is not False and value != []}
+
+
+def template_choice(updates: bool | None) -> dict[str, Any]:
+    """Return the field of a move for UPDATE_TEMPLATE; none if the cluster's default applies."""
+    return {} if updates is None else {"updateTemplate": updates}

@@ -10,7 +10,7 @@ from moorings_core.base.terminal.signals import ended_by_signals
 from moorings_core.ports.losses import Waiver
 
 from .cluster_options import ChosenCluster, with_cluster
-from .move_options import FORCE, GROW_VOLUMES, KEEP, NO_WAIT, TRUST_TRACKING
+from .move_options import FORCE, GROW_VOLUMES, KEEP, NO_WAIT, TRUST_TRACKING, UPDATE_TEMPLATE, given, template_choice
 from .plan_options import with_review, with_waivers
 from .swap_options import PARAMETERS, parameter_patch, timeout_option
 
@@ -22,8 +22,10 @@ if TYPE_CHECKING:
 
 @click.command()
 @click.argument("storage_class", metavar="CLASS")
-@click.argument("backend")
+@click.argument("backend", required=False)
 @with_cluster
+@click.option("--to-class", metavar="NAME", help="instead of BACKEND: move the volumes to another StorageClass, on any Kubernetes")
+@UPDATE_TEMPLATE
 @PARAMETERS
 @KEEP
 @TRUST_TRACKING
@@ -33,11 +35,20 @@ if TYPE_CHECKING:
 @with_review
 @NO_WAIT
 @timeout_option(60.0, "seconds to wait for the nodes to start the driver")
-def storage(storage_class: str, backend: str, cluster: ChosenCluster, review: Review, **flags: Any) -> None:
-    """Change the backend or parameters of a StorageClass. Its volumes move one at a time while pods keep running.
+def storage(storage_class: str, backend: str | None, cluster: ChosenCluster, review: Review, **flags: Any) -> None:
+    """Change the backend or parameters of a StorageClass, or leave it for another. Its volumes move one at a time while pods keep running.
 
     Example: moorings swap storage local btrfs -p poolSize=20Gi
     """
+    if flags["to_class"] is not None:
+        if backend is not None or flags["given"]:
+            raise click.UsageError("--to-class takes neither a BACKEND nor parameters; name a lab with --name")
+        _to_class(storage_class, cluster, review, flags)
+        return
+    if backend is None:
+        raise click.UsageError("Missing argument 'BACKEND': name one, or give --to-class")
+    if flags["update_template"] is not None:
+        raise click.UsageError("--update-template and --keep-template need --to-class: with a BACKEND, the class keeps its name")
     from moorings_core.config.kubeconfig_choice import labs
     from moorings_core.swaps.backend_swap import waiver_options
     from moorings_core.swaps.storage import class_swap
@@ -61,3 +72,13 @@ def storage(storage_class: str, backend: str, cluster: ChosenCluster, review: Re
 
     with ended_by_signals():
         cluster.run(work)
+
+
+def _to_class(old: str, cluster: ChosenCluster, review: Review, flags: dict[str, Any]) -> None:
+    from moorings_core.volumes.commands.class_change import change_class
+
+    spec = given(storageClassName=flags["to_class"], keepSeconds=flags["keep"], force=flags["force"])
+    spec |= template_choice(flags["update_template"]) | {"readAll": not flags["trust_tracking"]}
+    where = cluster.announce(dry_run=True)  # the plan's heading names the cluster
+    options = {"waivers": flags["waivers"], "grows": flags["grow_volumes"], "wait": flags["wait"]}
+    cluster.run(lambda client: change_class(client, old, spec, where, review, **options))

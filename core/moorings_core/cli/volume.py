@@ -10,7 +10,7 @@ from click.core import ParameterSource
 from moorings_core.ports.losses import Waiver
 
 from .cluster_options import ChosenCluster, with_cluster, with_cluster_options
-from .move_options import FORCE, KEEP, NO_WAIT, TRUST_TRACKING, given
+from .move_options import FORCE, KEEP, NO_WAIT, TRUST_TRACKING, UPDATE_TEMPLATE, given, template_choice
 from .option_types import Seconds
 from .options import OUTPUT, Group, with_dry_run
 from .plan_options import with_waivers
@@ -37,13 +37,14 @@ for verb in BACKUP_VERBS:
 @with_cluster
 @NAMESPACE
 @click.option("--class", "storage_class", metavar="NAME", help="the StorageClass of the new volume; default: the current class")
-@click.option("--size", callback=valid_size, help="the size of the new volume, such as 20Gi; the default and minimum is the current size")
+@click.option("--size", callback=valid_size, help="the size of the new volume, such as 20Gi; default: the current size")
 @click.option(
     "--access-mode", "modes", multiple=True, type=click.Choice(MODES, case_sensitive=False), help="the access modes of the new volume"
 )
 @click.option("--node", metavar="NAME", help="the node on which to create the new volume; pods that can't reach it are replaced")
 @click.option("--zone", metavar="NAME", help="the zone in which to create the new volume")
 @KEEP
+@UPDATE_TEMPLATE
 @READ_ALL
 @TRUST_TRACKING
 @ANY_SECTOR_SIZE
@@ -52,7 +53,7 @@ for verb in BACKUP_VERBS:
 @with_dry_run
 @NO_WAIT
 def move(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, output: str, wait: bool, **options: Any) -> None:
-    """Move a claim's data to a new volume. The claim is kept, and its pods are paused once for the final comparison.
+    """Move a claim's data to a new volume. The claim keeps its name, and its pods are paused once for the final comparison.
 
     Example: moorings volume move data-db-0 --class fast
     """
@@ -71,6 +72,7 @@ def move(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, outp
 @NAMESPACE
 @click.option("--discard", is_flag=True, help="discard the writes since the move: the claim gets the data as it was then")
 @KEEP
+@UPDATE_TEMPLATE
 @READ_ALL
 @TRUST_TRACKING
 @ANY_SECTOR_SIZE
@@ -167,4 +169,5 @@ def forget(
 def _common(options: dict[str, Any]) -> dict[str, Any]:
     if options["read_all"] and options["trust_tracking"]:
         raise click.UsageError("give either --read-all or --trust-tracking")
-    return given(keepSeconds=options["keep"], force=options["force"]) | {"readAll": not options["trust_tracking"]}
+    spec = given(keepSeconds=options["keep"], force=options["force"]) | template_choice(options["update_template"])
+    return spec | {"readAll": not options["trust_tracking"]}

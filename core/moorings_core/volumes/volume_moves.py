@@ -2,7 +2,7 @@
 
 from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.component_helpers.volume_marks import FORGOTTEN, FORMER, ROLE, role_of
-from moorings_core.ports.objects import Object, annotation_of, labels_of, resource_version_of, status_of
+from moorings_core.ports.objects import Object, annotation_of, key_of, labels_of, resource_version_of, status_of, uid_of
 
 PENDING = "Pending"
 PROVISIONING = "Provisioning"
@@ -34,6 +34,14 @@ GROUP_STALLED_AT = "storage.moorings.dev/group-stalled-at"
 """Annotation of a VolumeMove: since when another move of its group does not copy"""
 PLANNED_NODE = "storage.moorings.dev/planned-node"
 """Annotation of a VolumeMove: where its plan has placed the volume. It counts if no pod is running, and the node still suits"""
+FIRST_UID = "storage.moorings.dev/first-uid"
+"""Annotation of a claim that a move has created again: the uid that it had at first, by which its former volumes still name it"""
+RECREATED_BY = "storage.moorings.dev/recreated-by"
+"""Annotation of a claim or a StatefulSet that a move has just created again: the move's uid"""
+CLAIM_REQUEST = "storage.moorings.dev/claim-request"
+"""Annotation of a former volume whose claim was created again: the size that the claim asked for, and asks for again on a return"""
+MOVER_PATHS = {"source": "/volumes/source", "target": "/volumes/target"}
+"""Where a mover with a container has the volumes"""
 MAX_GROUP = 16
 """Each move of a group runs a copier process on the same node"""
 
@@ -43,10 +51,21 @@ def phase_of(move: Object) -> str:
     return str(status_of(move).get("phase") or PENDING)
 
 
+def uids_of(claim: Object) -> set[str]:
+    """Return the uids by which moves and former volumes may name a claim."""
+    return {uid_of(claim), annotation_of(claim, FIRST_UID) or uid_of(claim)}
+
+
 def is_former(volume: Object) -> bool:
     """Whether a volume is kept for the claim that was moved away from it, and has not been given to another one since."""
     claim = (volume["spec"].get("claimRef") or {}).get("uid")
     return role_of(volume) == FORMER and claim is not None and labels_of(volume).get(FORMER_OF) == claim
+
+
+def is_kept_for(volume: Object, claim: Object) -> bool:
+    """Whether a volume is a former one of a claim. The name counts too, because users can copy FIRST_UID to another claim."""
+    holder = volume["spec"].get("claimRef") or {}
+    return is_former(volume) and holder["uid"] in uids_of(claim) and (holder.get("namespace"), holder.get("name")) == key_of(claim)
 
 
 def forgetting(volume: Object) -> Object:

@@ -137,11 +137,15 @@ tolerations:
 {{- end }}
 {{- end }}
 
+{{- define "moorings.image" -}}
+{{- printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion | include "moorings.text") -}}
+{{- end }}
+
 {{- define "moorings.container" -}}
 {{- $root := index . 0 -}}
 {{- $values := index . 2 -}}
 name: {{ index . 1 }}
-image: {{ printf "%s:%s" $root.Values.image.repository ($root.Values.image.tag | default $root.Chart.AppVersion | include "moorings.text") | quote }}
+image: {{ include "moorings.image" $root | quote }}
 imagePullPolicy: {{ $root.Values.image.pullPolicy }}
 terminationMessagePolicy: FallbackToLogsOnError
 resources: {{ $values.resources | default dict | toJson }}

@@ -18,10 +18,11 @@ from .own import Distribution
 AFTER_SOCKET = 'until [ -S "$0" ]; do sleep 0.05; done; exec "$@"'
 """A kubelet exits if its runtime does not listen yet"""
 LACKING = (
-    *("volume", "backup", "access", "token", "upgrade", "cis"),
+    *("volume backup", "volume backups", "volume restore", "volume delete-backup", "volume verify"),
+    *("backup", "access", "token", "upgrade", "cis"),
     *("cluster backup", "cluster backups", "cluster restore", "cluster status", "cluster report"),
-    *("swap storage", "swap store", "swap dns", "swap cloud", "swap gateway"),
-    *("node shutdown", "fault clock NODE", "restarts", "endpoint drain", "ready pods in an outage"),
+    *("swap store", "swap dns", "swap cloud", "swap gateway"),
+    *("node shutdown", "fault clock NODE", "restarts", "endpoint drain", "ready pods in an outage", "built-in moves"),
 )
 WITH_FLOW_API = ("flows", "policy suggest")
 """The lab's own backends don't serve that API, but the chart can, in a lab without them"""

@@ -187,7 +187,7 @@ def test_what_can_not_succeed_is_said_with_what_helps_and_the_pod_is_never_stopp
     for words, said in (
         (["--class", "local"], "pod app has no owner: --allow-unowned-pods restarts"),
         (["--force", "--class", "subvolumes", "--size", "1Ti"], "not enough room: the volume needs 1Ti"),
-        (["--force", "--size", "1Mi"], "can only become larger"),
+        (["--force", "--size", "1Mi"], "its data does not fit"),
         (["--force", "--class", "nope"], "choose one of everywhere, local"),
         (["--force", "--class", "refusing", "--allow-local-volumes"], "ntfs"),
         (["--force", "--class", "local"], "--allow-local-volumes accepts that"),

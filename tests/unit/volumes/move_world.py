@@ -94,12 +94,15 @@ class World:
             if self.content.get(bound) != self.acknowledged or self._is_deletable(found) or not found["spec"].get("claimRef"):
                 self.broken.append(found)
 
+    def controllers(self):
+        return [VolumeMoveController(), PersistentVolumeController(), ClaimProtection()]
+
     @asynccontextmanager
     async def running(self, writes=-1):
         """Run everything; yield the event that is set when the controllers have done so many writes."""
         client = Crashing(self, writes)
         manager = Manager(client, self.api.core.config, resources=[])
-        manager.controllers = [VolumeMoveController(), PersistentVolumeController(), ClaimProtection()]
+        manager.controllers = self.controllers()
         async with asyncio.TaskGroup() as tasks:
             work = [tasks.create_task(manager.run()), tasks.create_task(self._nodes())]
             yield client.ended

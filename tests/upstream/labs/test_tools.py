@@ -78,7 +78,7 @@ def test_a_node_is_added_and_removed(lab):
     assert [node["metadata"]["name"] for node in lab.get("nodes")["items"]] == ["node-1", "node-2"]
 
 
-@pytest.mark.parametrize("command", ["volume moves", "swap storage local btrfs", "access list", "node shutdown node-1", "cluster status"])
+@pytest.mark.parametrize("command", ["volume backups", "swap storage local btrfs", "access list", "node shutdown node-1", "cluster status"])
 def test_what_needs_the_own_core_is_refused_by_name(lab, command):
     refusal = lab.moorings(*command.split(), check=False)
     assert refusal.returncode == 2

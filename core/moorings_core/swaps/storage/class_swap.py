@@ -20,7 +20,7 @@ from moorings_core.swaps.backend_swap import Options, Phase, Spec, Status, secti
 from moorings_core.swaps.requests import create_swap, watch_swap
 from moorings_core.volumes.commands import following
 from moorings_core.volumes.commands.verbs import OLD_VOLUMES, NoSuchThing
-from moorings_core.volumes.planning.cluster_view import listed
+from moorings_core.volumes.planning.cluster_view import is_upstream, listed
 from moorings_core.volumes.planning.driver_set import NodeDriver
 from moorings_core.volumes.volume_moves import SWAP
 
@@ -32,6 +32,8 @@ async def swap_spec(client: Client, name: str, backend: str, given: Mapping[str,
     """Return the swap of an existing class. It shares a pool that the backend has already. Raises MooringsError."""
     if backend not in installed("storage"):
         raise UnknownBackend("storage", backend, sorted(installed("storage")))
+    if await is_upstream(client):
+        raise BadArgument("`swap storage` needs moorings' own core to change a backend: create a StorageClass, and give --to-class")
     stored = await client.get(CONFIG_MAPS, NAME, NAMESPACE)
     text = stored["data"][FILE]
     storage = load_text(text).storage

@@ -9,6 +9,7 @@ from moorings_core.ports.objects import Key
 from moorings_core.volumes.commands import former_volumes
 from moorings_core.volumes.commands.verbs import former_volumes_of
 from moorings_core.volumes.controllers.moves.preflight import Refused
+from moorings_core.volumes.planning.cluster_view import is_upstream
 
 from .leftovers import drop_unused_drivers
 
@@ -30,7 +31,7 @@ async def forget(
             print(await former_volumes.forget(client, volume, timeout))
         except (Refused, SwapTimeout, Conflict) as error:
             failures.append(error)
-    for backend in await drop_unused_drivers(client):
+    for backend in () if await is_upstream(client) else await drop_unused_drivers(client):
         print(f"the driver of {backend} has no volumes left, and stops")
     if failures:
         raise failures[0] if len(failures) == 1 else Refused("\n  ".join(map(str, failures)))

@@ -9,6 +9,7 @@ from moorings_core.ports.objects import Object, Resource
 TEXT: Object = {"type": "string", "maxLength": 1024}
 NAME: Object = {"type": "string", "maxLength": 253, "minLength": 1}
 SIZE: Object = {"type": "string", "pattern": r"^[1-9][0-9]{0,17}([KMGTP]i|[kMGTP])?$", "maxLength": 20}
+RECORD: Object = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
 MODE: Object = {"type": "string", "enum": ["ReadWriteOnce", "ReadWriteOncePod", "ReadWriteMany", "ReadOnlyMany"]}
 
 
@@ -31,7 +32,7 @@ def _spec() -> Object:
     fields = {
         "claimName": about(NAME, "The claim that is moved."),
         "storageClassName": about(NAME, "The class of the new volume; default: the current class."),
-        "size": about(SIZE, "The size of the new volume; the default and minimum is the current size."),
+        "size": about(SIZE, "The size of the new volume; the default is the current size."),
         "accessModes": about(_list(MODE, 4), "The access modes of the new volume; default: the current modes."),
         "nodeName": about(NAME, "The node on which the new volume is created; default: where the claim's pods run."),
         "zone": about(NAME, "The zone in which the new volume is created."),
@@ -39,6 +40,7 @@ def _spec() -> Object:
         "discardChanges": about(BOOLEAN, "With volumeName: nothing is copied, the claim gets the data as it was."),
         "readAll": about(BOOLEAN, "Default true: every byte is compared while the pods are held. False trusts changed block tracking."),
         "force": about(BOOLEAN, "The containers of pods without a controller are restarted, too."),
+        "updateTemplate": about(BOOLEAN, "The claim template of the claim's StatefulSet gets the new class and size."),
         "keepSeconds": about(INTEGER | {"minimum": 0, "maximum": 1 << 32}, "Until the old volume is forgotten, from completion on."),
         "dryRun": about(BOOLEAN, "Nothing moves: the claim's files are only counted, in status.sender.contents."),
         "after": about(TEXT, "NAMESPACE/NAME of a move that has to end first, unless the pods of another namespace hold it up."),
@@ -49,24 +51,28 @@ def _spec() -> Object:
 def _status() -> Object:
     side = structure({"volume": TEXT, "node": TEXT, "pod": TEXT, "size": TEXT})
     sender = {
-        **dict.fromkeys(("session", "error"), TEXT),
-        **dict.fromkeys(("round", "totalBytes", "doneBytes", "writtenBytes", "verifiedAttempt"), INTEGER),
+        **dict.fromkeys(("session", "error", "authority"), TEXT),
+        **dict.fromkeys(("round", "totalBytes", "doneBytes", "writtenBytes", "stopAttempt", "verifiedAttempt"), INTEGER),
         **dict.fromkeys(("firstCopyMilliseconds", "firstRoundMilliseconds", "finalRoundMilliseconds"), INTEGER),
         **dict.fromkeys(("verifying", "converged", "tracked", "failed"), BOOLEAN),
         "sockets": _list(TEXT, 21),
         "contents": structure(dict.fromkeys(("data", "padding", "inodes", "directories", "names"), INTEGER)),
     }
+    receiver = {**dict.fromkeys(("address", "error", "session", "authority"), TEXT), "port": INTEGER}
     return structure(
         {
             **dict.fromkeys(("phase", "message", "claimUID", "session"), TEXT),
-            **dict.fromkeys(("attempt", "readyPods"), INTEGER),
+            **dict.fromkeys(("attempt", "readyPods", "stoppedAttempt", "templateAttempts"), INTEGER),
             **dict.fromkeys(("startTime", "switchTime", "completionTime"), TIME),
             "workloads": _list(TEXT, 1000),
+            "heldPods": about(_list(TEXT, 1000), "The uids of the pods that may have mounted the old volume when it was held."),
+            "claim": about(RECORD, "The claim, while it is being created again."),
+            "statefulSet": about(RECORD, "The claim's StatefulSet, while it is being created again."),
             "source": side,
             "target": side,
             "snapshot": structure({"volume": TEXT, "unused": TEXT}),
             "sender": about(structure(sender), "Written by the agent of the source's node."),
-            "receiver": about(structure({"address": TEXT, "port": INTEGER, "error": TEXT}), "Written by the agent of the target's node."),
+            "receiver": about(structure(receiver), "Written by the agent of the target's node."),
         }
     )
 

@@ -6,26 +6,26 @@ from contextlib import suppress
 
 from moorings_core.base.command_errors import SwapTimeout
 from moorings_core.base.compatibility.moved_modules import names_moved_to
-from moorings_core.base.component_helpers.storage_class import class_of, encrypts, is_encrypted_volume
+from moorings_core.base.component_helpers.storage_class import class_of
 from moorings_core.base.terminal import output
 from moorings_core.base.terminal.plan_review import TEXT_PREVIEW, Preview
 from moorings_core.base.terminal.plans import Method, Plan, PlanStep
 from moorings_core.base.terminal.progress import say
-from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, STATEFUL_SETS, STORAGE_CLASSES, VOLUME_MOVES
+from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, VOLUME_MOVES
 from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.framework import View
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import Forbidden, MooringsError, NotFound
-from moorings_core.ports.losses import Forecast, Loss, LossKind, ObjectName, Waiver
-from moorings_core.ports.objects import Key, Object, annotation_of, key_of, name_of, uid_of
-from moorings_core.volumes.controllers.moves.preflight import Refused, kubectl
+from moorings_core.ports.errors import MooringsError, NotFound
+from moorings_core.ports.losses import Forecast, Waiver
+from moorings_core.ports.objects import Key, Object, annotation_of, key_of, name_of, status_of, uid_of
+from moorings_core.volumes.controllers.moves.preflight import Refused
 from moorings_core.volumes.controllers.moves.start import is_over
+from moorings_core.volumes.controllers.moves.switch import Switch
 from moorings_core.volumes.planning import moves
-from moorings_core.volumes.planning.cluster_view import listed, read_view
-from moorings_core.volumes.planning.fullness import Transfer, fullness
-from moorings_core.volumes.planning.placement_losses import placement_losses
-from moorings_core.volumes.planning.traits import DeclaredTraits
-from moorings_core.volumes.volume_moves import COMPLETED, FORMER_OF, KEEP_UNTIL, RESUMING, phase_of
+from moorings_core.volumes.planning.cluster_view import listed, read_view, switch_of
+from moorings_core.volumes.planning.forecast import forecast
+from moorings_core.volumes.planning.manifests import manifest_notes
+from moorings_core.volumes.volume_moves import COMPLETED, KEEP_UNTIL, RESUMING, is_kept_for, phase_of
 
 from . import following, former_volumes
 
@@ -58,10 +58,11 @@ async def move(
     if running := [other for other in unfinished if not (spec.get("volumeName") and phase_of(other) == RESUMING)]:
         advice = f"`moorings volume moves` shows it, `moorings volume cancel -n {claim.namespace} {claim.name}` ends it"
         raise Refused(f"{claim} is being moved already ({phase_of(running[0])}): {advice}")
-    planned = moves.plan(view, [claim], spec)
+    switch = await switch_of(client)
+    planned = moves.plan(view, [claim], with_defaults(spec, switch), switch=switch)
     await moves.require_schedulable(client, planned)
     expected = await _forecast(client, view, planned[0])
-    notes = [str(planned[0]), *expected.notes, *moves.budget_warnings(view, [claim]), *await _template_notes(client, claim, spec)]
+    notes = [str(planned[0]), *expected.notes, *moves.budget_warnings(view, [claim]), *manifest_notes(view, planned)]
     change = f"to {spec.get('volumeName') or 'a new volume'}"
     step = PlanStep(f"claim {claim}", change, Method.MOVE, "", expected.losses, expected.refusals, notes, waivers, Refused)
     if dry_run:
@@ -74,47 +75,15 @@ async def move(
 
 
 async def _forecast(client: Client, view: View, planned: moves.PlannedMove) -> Forecast:
-    """A return is not measured: its pods may be down, and its copy compares the sizes before it touches them."""
-    declared = await DeclaredTraits.read(client)
-    losses = await placement_losses([planned], [name_of(node) for node in view.all(NODES)], declared)
-    source = planned.plan.source
-    wanted = planned.plan.wanted
-    names = [ObjectName.of(PERSISTENT_VOLUME_CLAIMS.kind, planned.claim)]
-    if planned.spec.get("discardChanges"):
-        losses.append(Loss(LossKind.DATA, "the writes since the last move of", names))
-    if wanted.storage_class is None:
-        return Forecast(losses)
-    new_class = name_of(wanted.storage_class)
-    if is_encrypted_volume(source) and not encrypts(wanted.storage_class.get("parameters") or {}):
-        losses.append(Loss(LossKind.ENCRYPTION, "the encryption of", names, f"class {new_class} does not encrypt"))
-    if (view.get(STORAGE_CLASSES, class_of(source)) or {}).get("allowVolumeExpansion") and not wanted.storage_class.get(
-        "allowVolumeExpansion"
-    ):
-        losses.append(Loss(LossKind.GROWTH, "the growth of", names, f"class {new_class} does not allow expansion"))
-    found = await fullness(client, [Transfer(planned.claim, source, wanted.size)], wanted.storage_class, declared)
-    of_data = found.forecast("--size {size} gives it room")
+    expected, fullness = await forecast(client, view, [planned])
+    of_data = fullness.forecast("--size {size} gives it room")
     refusals = [refusal.removeprefix(f"{key_of(planned.claim)}: ") for refusal in of_data.refusals]  # the step names the claim
-    return Forecast([*losses, *of_data.losses], refusals, of_data.notes)
+    return Forecast([*expected.losses, *of_data.losses], [*expected.refusals, *refusals], of_data.notes)
 
 
-async def _template_notes(client: Client, claim: Key, spec: Object) -> list[str]:
-    """A StatefulSet names its claims TEMPLATE-NAME-ORDINAL, and need not own them."""
-    wanted = spec.get("storageClassName")
-    prefix, _, ordinal = claim.name.rpartition("-")
-    if not wanted or not ordinal.isdecimal():
-        return []
-    with suppress(Forbidden):  # a role for moves need not include StatefulSets
-        for stateful_set in await listed(client, STATEFUL_SETS, claim.namespace):
-            for template in stateful_set["spec"].get("volumeClaimTemplates") or ():
-                template_name = (template.get("metadata") or {}).get("name")
-                if f"{template_name}-{name_of(stateful_set)}" == prefix and class_of(template) != wanted:
-                    old = f"class {class_of(template)}" if class_of(template) else "the default class"
-                    return [
-                        f"the next replica of StatefulSet {name_of(stateful_set)} still gets a volume of {old}: "
-                        f"to change its claim template, run `{kubectl('delete statefulset', stateful_set)} --cascade=orphan` "
-                        "and create it again"
-                    ]
-    return []
+def with_defaults(spec: Object, switch: Switch) -> Object:
+    """Templates follow by default only where claims change their class, too. Elsewhere every manifest still applies after a move."""
+    return spec if switch.has_agents else {"updateTemplate": True} | spec
 
 
 async def back(
@@ -181,8 +150,8 @@ async def former_volumes_of(client: Client, claim: Key) -> list[Object]:
     """Return at least one. While a claim exists, the volumes of an earlier claim with the same name are not its own."""
     by_name = kept = await former_volumes.former_volumes(client, claim)
     with suppress(NotFound):
-        uid = uid_of(await client.get(PERSISTENT_VOLUME_CLAIMS, claim.name, claim.namespace))
-        kept = [volume for volume in by_name if volume["metadata"]["labels"][FORMER_OF] == uid]
+        present = await client.get(PERSISTENT_VOLUME_CLAIMS, claim.name, claim.namespace)
+        kept = [volume for volume in by_name if is_kept_for(volume, present)]
     if by_name and not kept:
         raise NoSuchThing(
             f"only volumes of an earlier claim {claim} are kept: `moorings volume forget --all -n {claim.namespace}` includes them"
@@ -193,7 +162,7 @@ async def former_volumes_of(client: Client, claim: Key) -> list[Object]:
 
 
 def _effect_of_cancel(running: Object) -> str:
-    if phase_of(running) in (RESUMING, COMPLETED):
+    if phase_of(running) in (RESUMING, COMPLETED) or "claim" in status_of(running):
         return "the claim has already switched, and both volumes are kept"
     return f"the claim keeps its volume, and the {'former one stays' if running['spec'].get('volumeName') else 'new one is deleted'}"
 

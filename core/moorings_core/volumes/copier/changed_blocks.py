@@ -65,7 +65,13 @@ class ChangedBlocks:
             return [Extent(0, size, 0)] if self.is_on else []
         if not self.is_on or extents.inode_flags(descriptor) & UNTRACEABLE_FILE:
             return []
-        return list(extents.of_btrfs(descriptor) if self._is_btrfs else extents.mapped(descriptor))
+        if not self._is_btrfs:
+            return list(extents.mapped(descriptor))
+        try:
+            return list(extents.of_btrfs(descriptor))
+        except PermissionError:  # a mover in a pod lacks CAP_SYS_ADMIN
+            self._is_btrfs = False
+            return []
 
     def is_untouched(self, before: Sequence[Extent]) -> bool:
         """Whether nothing was written where a file lay."""

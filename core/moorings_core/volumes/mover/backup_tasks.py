@@ -16,7 +16,7 @@ from .backup_orders import Orders
 from .copier import copier
 from .mounting import mount
 from .node import MoverNode
-from .sending import AWAY, SHORT_SECONDS
+from .session import AWAY, SHORT_SECONDS
 from .watched_move import WatchedMove
 
 ATTEMPTS = 10

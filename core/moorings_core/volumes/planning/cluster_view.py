@@ -11,6 +11,9 @@ from moorings_core.ports.errors import Forbidden, MooringsError, NotFound
 from moorings_core.ports.objects import Object, Resource
 from moorings_core.volumes.controllers.future_pods import WORKLOADS
 from moorings_core.volumes.controllers.moves.controller import VolumeMoveController
+from moorings_core.volumes.controllers.moves.switch import IN_PLACE, Switch
+from moorings_core.volumes.controllers.moves.upstream.movers import MoverImage
+from moorings_core.volumes.controllers.moves.upstream.switch import Recreating
 
 PAGE = 500
 
@@ -36,6 +39,20 @@ async def read_view(client: Client, namespace: str = "") -> View:
     return View(caches)
 
 
+async def is_upstream(client: Client) -> bool:
+    """Whether the API server is not moorings' own. Raises ApiError."""
+    try:
+        version = await client.document("/version", {})
+    except NotFound:  # a client in the server's process
+        return False
+    return not str(version.get("gitVersion", "")).endswith("+moorings")
+
+
+async def switch_of(client: Client) -> Switch:
+    """Return how the cluster's controller switches claims. A plan creates no mover, so it needs no image. Raises ApiError."""
+    return Recreating(MoverImage("")) if await is_upstream(client) else IN_PLACE
+
+
 async def _visible(client: Client, resource: Resource, namespace: str) -> Sequence[Object]:
     """A role for moves need not include workloads. The controller sees them, and places the volume."""
     try:
@@ -52,7 +69,8 @@ async def listed(client: Client, resource: Resource, namespace: str = "", *, lab
         page = await client.list(resource, namespace, labels=labels, limit=PAGE)
     except NotFound:
         if resource == resources.VOLUME_MOVES:
-            raise TooOld("this cluster's server can't move volumes: upgrade it and the agents first") from None
+            advice = "install the chart with moves.enabled=true" if await is_upstream(client) else "upgrade it and the agents first"
+            raise TooOld(f"this cluster's server can't move volumes: {advice}") from None
         return ()
     items = list(page.items)
     while page.continue_:

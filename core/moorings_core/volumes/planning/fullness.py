@@ -31,11 +31,12 @@ class Cramped(NamedTuple):
 
 
 class Transfer(NamedTuple):
-    """A claim with its present volume, and the size of its new one."""
+    """A claim with its present volume, and the size of its new one. may_overflow: it is measured even if the new room is unknown."""
 
     claim: Object
     source: Object
     size: str
+    may_overflow: bool = False
 
 
 class Fullness(NamedTuple):
@@ -62,18 +63,30 @@ async def fullness(client: Client, transfers: Sequence[Transfer], storage_class:
     """Measure the claims that get a file system of limited size. Raises ApiError, BrokenBackend."""
     traits = await declared.of_class(storage_class)
     transfers = [each for each in transfers if each.source["spec"].get("volumeMode") != "Block"]
+    notes = []
     if traits is None and transfers:
-        return Fullness(notes=[f"the room in volumes of {storage_class['provisioner']} is unknown: only the copy shows whether data fits"])
-    if traits is None or traits.room is None:
-        return Fullness()
+        notes.append(f"the room in volumes of {storage_class['provisioner']} is unknown: only the copy shows whether data fits")
+    room_of = traits.room if traits else None
+    if room_of is None:
+        room_of = _nominal_room
+        transfers = [each for each in transfers if _shrinks(each) or (traits is None and each.may_overflow)]
     measured = await measure(client, [each.claim for each in transfers])
     cramped = []
     for transfer in transfers:
         if isinstance(contents := measured[key_of(transfer.claim)], Contents):
             old = await declared.of_volume(transfer.source)
             old_room = old.room(size(str(transfer.source["spec"]["capacity"]["storage"]))) if old and old.room else None
-            cramped.append(judge(key_of(transfer.claim), contents, old_room, traits.room, size(transfer.size)))
-    return Fullness(list(filter(None, cramped)), {claim: why for claim, why in measured.items() if isinstance(why, Unmeasured)})
+            cramped.append(judge(key_of(transfer.claim), contents, old_room, room_of, size(transfer.size)))
+    return Fullness(list(filter(None, cramped)), {claim: why for claim, why in measured.items() if isinstance(why, Unmeasured)}, notes)
+
+
+def _shrinks(transfer: Transfer) -> bool:
+    return size(transfer.size) < size(str(transfer.source["spec"]["capacity"]["storage"]))
+
+
+def _nominal_room(requested: int) -> Room:
+    """The most that any file system of a size offers."""
+    return Room(requested, None, lambda contents: contents.data - contents.padding)
 
 
 def judge(claim: Key, contents: Contents, old: Room | None, room_of: Callable[[int], Room], requested: int) -> Cramped | None:

@@ -17,6 +17,7 @@ from moorings_core.volumes.controllers.moves.controller import OF_CLAIM
 from moorings_core.volumes.controllers.moves.placement import MovePlan, plan_move
 from moorings_core.volumes.controllers.moves.preflight import Refused, must_end_first
 from moorings_core.volumes.controllers.moves.state import users_of
+from moorings_core.volumes.controllers.moves.switch import IN_PLACE, Switch
 from moorings_core.volumes.volume_moves import ANY_SECTOR_SIZE, PLANNED_NODE
 
 from .claim_groups import claim_groups
@@ -48,6 +49,8 @@ class PlannedMove(NamedTuple):
             return f"the switch waits until {', '.join(ending)} has ended"
         if self.plan.relocates:
             return f"{names} will be replaced on that node"
+        if self.plan.recreates:
+            return f"the claim is created again, and {f'{names} will be replaced' if names else 'no pod uses it'}"
         return f"the containers of {names} will restart once{', together' if len(self.users) > 1 else ''}" if names else "no pod uses it"
 
 
@@ -61,14 +64,18 @@ def unfinished(view: View, claim: Key) -> Sequence[Object]:
     return [move for move in view.by_index(VOLUME_MOVES, OF_CLAIM, "/".join(claim)) if not move["spec"].get("dryRun")]
 
 
-def plan(view: View, claims: Sequence[Key], spec: Object, sizes: Mapping[str, str] | None = None) -> list[PlannedMove]:
+def plan(
+    view: View, claims: Sequence[Key], spec: Object, sizes: Mapping[str, str] | None = None, switch: Switch = IN_PLACE
+) -> list[PlannedMove]:
     """Return moves that can all succeed one after the other, while their old volumes are kept. Raises Refused with all that can't."""
-    planned, refusals = attempt(view, claims, spec, sizes)
+    planned, refusals = attempt(view, claims, spec, sizes, switch)
     require_none(refusals)
     return planned
 
 
-def attempt(view: View, claims: Sequence[Key], spec: Object, sizes: Mapping[str, str] | None = None) -> tuple[list[PlannedMove], list[str]]:
+def attempt(
+    view: View, claims: Sequence[Key], spec: Object, sizes: Mapping[str, str] | None = None, switch: Switch = IN_PLACE
+) -> tuple[list[PlannedMove], list[str]]:
     """Return the moves that can succeed, and why the others can't. sizes: of the claims that grow, by NAMESPACE/NAME."""
     planned = {}
     refusals = {}
@@ -78,7 +85,7 @@ def attempt(view: View, claims: Sequence[Key], spec: Object, sizes: Mapping[str,
         claim = view.get(PERSISTENT_VOLUME_CLAIMS, key.name, key.namespace)
         own = {"claimName": key.name, **spec} | ({"size": sizes[str(key)]} if sizes and str(key) in sizes else {})
         try:
-            found = plan_move(own, claim, users(view, key), view, taken, confinement)
+            found = plan_move(own, claim, users(view, key), view, taken, confinement, switch)
         except Refused as refusal:
             refusals[key] = f"{key}: {refusal}"
             continue

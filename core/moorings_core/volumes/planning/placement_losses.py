@@ -31,7 +31,7 @@ async def placement_losses(moves: Sequence[PlannedMove], nodes: Sequence[str], d
     ]
     stranded = sorted({owner for owner, allowed in needs if not allowed})
     parted = sorted({owner for owner, _ in needs} - set(stranded))
-    replaced = [pod for move in moves if move.plan.relocates for pod in move.users if not must_end_first(pod)]
+    replaced = [pod for move in moves if move.plan.relocates or move.plan.recreates for pod in move.users if not must_end_first(pod)]
     local = "each volume is lost with its node, and its pods can run nowhere else"
     rules = "their selectors, affinities or tolerations keep them from the new volume"
     losses = [

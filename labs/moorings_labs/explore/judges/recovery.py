@@ -68,7 +68,7 @@ class Recovery(Judge):
         lab = self.stage.lab
         swaps = [swap for swap in api_objects.list_of(lab, resources.BACKEND_SWAPS) if not phase_of(swap).is_final]
         ends = (volume_moves.COMPLETED, volume_moves.FAILED)
-        all_moves = api_objects.list_of(lab, resources.VOLUME_MOVES) if lab.distribution.has("volume move") else []
+        all_moves = api_objects.list_of(lab, resources.VOLUME_MOVES) if lab.distribution.has("built-in moves") else []
         moves = [move for move in all_moves if volume_moves.phase_of(move) not in ends]
         return [f"{name_of(each)} has not finished: {each.get('status')}" for each in (*swaps, *moves)]
 

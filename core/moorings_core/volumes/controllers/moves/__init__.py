@@ -8,5 +8,6 @@
     Resuming      `cleanup`; the pods are ready again; the old volume stays (`former_volumes`)
 
 Until that write the old volume is complete and the only one that pods write; after it the new one is.
+`upstream` holds and switches in another way, and `templates` lets a StatefulSet follow.
 A dry run is only `measuring` the old volume.
 """

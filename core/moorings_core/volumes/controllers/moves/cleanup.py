@@ -4,17 +4,32 @@ from datetime import timedelta
 
 from moorings_core.base.component_helpers.volume_marks import FORMER, INCOMING, OUTGOING, ROLE, role_of
 from moorings_core.base.component_helpers.volume_matching import size
+from moorings_core.base.component_helpers.volume_nodes import is_released
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
 from moorings_core.kubernetes.controllers import timestamps, writes
 from moorings_core.kubernetes.controllers.framework import Intent
-from moorings_core.ports.objects import Object, annotation_of, is_deleting, labels_of
-from moorings_core.volumes.volume_moves import FORMER_OF, INCOMPLETE, KEEP_UNTIL, MOVED_AT, POLICY, READ_ON, RETURNED, SWAP, is_former
+from moorings_core.ports.objects import Object, annotation_of, is_deleting, labels_of, status_of
+from moorings_core.volumes.volume_moves import (
+    CLAIM_REQUEST,
+    FORMER_OF,
+    INCOMPLETE,
+    KEEP_UNTIL,
+    MOVED_AT,
+    POLICY,
+    READ_ON,
+    RETURNED,
+    SWAP,
+    is_former,
+)
 
 from .objects import SNAPSHOT
 from .state import NEW, MoveState, patch
-from .switch import misplaced, reference
+from .switch import misplaced
 
-UNMARKED: Object = {"annotations": dict.fromkeys((ROLE, POLICY, INCOMPLETE, MOVED_AT, KEEP_UNTIL, READ_ON)), "labels": {FORMER_OF: None}}
+UNMARKED: Object = {
+    "annotations": dict.fromkeys((ROLE, POLICY, INCOMPLETE, MOVED_AT, KEEP_UNTIL, READ_ON, CLAIM_REQUEST)),
+    "labels": {FORMER_OF: None},
+}
 
 
 def replace_pods(state: MoveState) -> list[Intent]:
@@ -41,15 +56,16 @@ def settle_switched(state: MoveState) -> list[Intent]:
     source, target, claim = state.volume("source"), state.volume("target"), state.claim
     intents = []
     if source is not None and role_of(source) == OUTGOING:
-        intents.append(patch(PERSISTENT_VOLUMES, source, {"metadata": _kept(state)}))
+        intents.append(patch(PERSISTENT_VOLUMES, source, {"metadata": kept(state)}))
     # With the policy Delete a volume that is still marked as Released would be deleted.
-    if target is not None and role_of(target) == INCOMING and (claim is None or target["status"].get("phase") == "Bound"):
+    if target is not None and role_of(target) == INCOMING and (claim is None or (_is_bound(target) and _is_bound(claim))):
         policy = "Retain" if source is not None and annotation_of(source, POLICY) == "Retain" else annotation_of(target, POLICY)
         is_chosen = state.spec.get("volumeName") and SWAP not in labels_of(state.move)
         metadata = UNMARKED | {"annotations": UNMARKED["annotations"] | ({RETURNED: "true"} if is_chosen else {})}
         intents.append(patch(PERSISTENT_VOLUMES, target, {"metadata": metadata, "spec": {"persistentVolumeReclaimPolicy": policy}}))
     if target is not None and claim is not None and size(_capacity(claim["status"])) != size(_capacity(target["spec"])):
-        intents.append(patch(PERSISTENT_VOLUME_CLAIMS, claim, {"status": {"capacity": target["spec"]["capacity"]}}, "status"))
+        status = {"capacity": target["spec"]["capacity"], "allocatedResources": None}
+        intents.append(patch(PERSISTENT_VOLUME_CLAIMS, claim, {"status": status}, "status"))
     return intents
 
 
@@ -62,6 +78,12 @@ def start_expiry(state: MoveState) -> list[Intent]:
     return [patch(PERSISTENT_VOLUMES, source, {"metadata": {"annotations": {KEEP_UNTIL: until}}})]
 
 
+def awaits_binding(state: MoveState) -> bool:
+    """Whether the claim keeps its old volume, which is still marked as Released: with the policy Delete it would be deleted."""
+    source = state.volume("source")
+    return state.claim is not None and source is not None and role_of(source) == OUTGOING and is_released(source)
+
+
 def settle_undone(state: MoveState) -> list[Intent]:
     """Make the old volume an ordinary one again. The new one is deleted whatever its class says; a former one is kept as before."""
     source, target = state.volume("source"), state.volume("target")
@@ -72,7 +94,7 @@ def settle_undone(state: MoveState) -> list[Intent]:
     if target is None:
         return intents
     if state.spec.get("volumeName"):
-        named = reference(state.claim) if state.claim else {"name": state.spec["claimName"], "uid": state.status["claimUID"]}
+        named = {"name": state.spec["claimName"], "uid": state.status["claimUID"]}
         is_intact = annotation_of(target, INCOMPLETE) == state.uid and _wrote_nothing(state)
         back = {"metadata": {"annotations": {ROLE: FORMER, **({INCOMPLETE: None} if is_intact else {})}}, "spec": {"claimRef": named}}
         return [*intents, *([patch(PERSISTENT_VOLUMES, target, back)] if role_of(target) == INCOMING else [])]
@@ -87,11 +109,16 @@ def _wrote_nothing(state: MoveState) -> bool:
     return state.status.get("attempt") == 1 and (not sender or (bool(sender.get("failed")) and sender.get("round") == 0))
 
 
-def _kept(state: MoveState) -> Object:
+def kept(state: MoveState) -> Object:
+    """Return the metadata that make the old volume a former one."""
     annotations = {ROLE: FORMER, MOVED_AT: state.now.isoformat(timespec="milliseconds")}
     if not state.spec.get("discardChanges"):
         annotations[READ_ON] = state.side("source")["node"]
     return {"annotations": annotations, "labels": {FORMER_OF: state.status["claimUID"]}}
+
+
+def _is_bound(obj: Object) -> bool:
+    return status_of(obj).get("phase") == "Bound"
 
 
 def _capacity(part: Object) -> str:

@@ -14,7 +14,7 @@ from moorings_core.ports.volume_traits import NODE
 from moorings_core.volumes.controllers.future_pods import FuturePod, FuturePods
 from moorings_core.volumes.controllers.pod_rules import Place, required_terms
 
-from .preflight import Refused
+from .preflight import Refused, is_csi
 
 
 class Need(NamedTuple):
@@ -134,5 +134,7 @@ class Confinement:
         return self._places[driver]
 
     def _keys(self, node: Object, driver: str) -> tuple[str, ...]:
+        if driver and not is_csi(driver):  # nothing says where its volumes reach, so assume the least
+            return (NODE,)
         registered = (self._view.get(CSI_NODES, name_of(node)) or {"spec": {}})["spec"].get("drivers") or ()
         return tuple(key for each in registered if each["name"] == driver for key in each.get("topologyKeys") or ())

@@ -19,10 +19,11 @@ from moorings_core.volumes.controllers.future_pods import WORKLOADS
 from moorings_core.volumes.controllers.mover_objects import BY_CLAIM, BY_MOVE, made_by
 from moorings_core.volumes.volume_moves import phase_of
 
-from . import budgets, cleanup, groups, hold, measuring, placement, start, switch
+from . import budgets, cleanup, groups, hold, measuring, placement, start, templates
 from .objects import SNAPSHOT
 from .start import FINALIZER, is_over
 from .state import NEW, MoveState
+from .switch import IN_PLACE, Switch, has_switched
 
 OF_CLAIM = "claim"
 AFTER = "after"
@@ -35,6 +36,9 @@ class VolumeMoveController:
 
     name = "volumemove-controller"
 
+    def __init__(self, switch: Switch = IN_PLACE) -> None:
+        self._switch = switch
+
     def watches(self) -> Sequence[Watch]:
         """Reads claims, volumes and pods, and what decides where and when."""
         quiet = (resources.NODES, resources.CSI_NODES, resources.CSI_DRIVERS, resources.STORAGE_CLASSES)
@@ -44,7 +48,8 @@ class VolumeMoveController:
             Watch(PODS, _of_pod, {BY_CLAIM: claim_keys, BY_MOVE: made_by}),
             Watch(resources.CSI_STORAGE_CAPACITIES, _nothing, {placement.BY_CLASS: placement.class_of_capacity}),
             Watch(resources.POD_DISRUPTION_BUDGETS, _nothing, {budgets.BY_LABEL: budgets.required_label}),
-            *(Watch(resource, _nothing) for resource in (*quiet, resources.VOLUME_ATTRIBUTES_CLASSES, *WORKLOADS)),
+            *(Watch(resource, _nothing if resource != resources.STATEFUL_SETS else _of_stateful_set) for resource in WORKLOADS),
+            *(Watch(resource, _nothing) for resource in (*quiet, resources.VOLUME_ATTRIBUTES_CLASSES)),
         )
 
     def adopt(self, resource: Resource) -> Watch | None:
@@ -56,27 +61,29 @@ class VolumeMoveController:
         """Return the next step of a move."""
         move = view.get(VOLUME_MOVES, key[1], key[0]) if _is_adopted(view) else None
         if move is not None and move["spec"].get("dryRun"):
-            return measuring.measuring(MoveState(move, view, now))
+            return measuring.measuring(MoveState(move, view, now), self._switch)
         if move is None or is_over(move):
             return Result()
         state, phase = MoveState(move, view, now), phase_of(move)
         if phase in (moves.RESUMING, moves.COMPLETED):
-            return _resume(state)
-        if phase in (moves.SWITCHING, moves.FAILED) and switch.has_switched(state):  # also where the answer to that write was lost
+            return _resume(state, self._switch)
+        if result := self._switch.complete(state):
+            return result
+        if phase in (moves.SWITCHING, moves.FAILED) and has_switched(state):  # also where the answer to that write was lost
             return state.update(phase=moves.RESUMING, message="", switchTime=timestamps.stamp(now))
         if phase == moves.FAILED or is_deleting(move):
-            return _undo(state)
-        return start.pending(state) if phase == moves.PENDING else _advance(state, phase)
+            return _undo(state, self._switch)
+        return start.pending(state, self._switch) if phase == moves.PENDING else _advance(state, phase, self._switch)
 
 
-def _advance(state: MoveState, phase: str) -> Result:
+def _advance(state: MoveState, phase: str, switch: Switch) -> Result:
     source, target = state.volume("source"), state.volume("target")
     if state.claim is None or is_deleting(state.claim) or source is None:
         return state.fail("the claim or its volume was deleted")
     if phase in (moves.PROVISIONING, moves.COPYING) and (intents := groups.track_stall(state)):
         return state.do(intents)
     if phase == moves.PROVISIONING:
-        return start.provisioning(state, source)
+        return start.provisioning(state, source, switch)
     new = state.own_claim(NEW)
     if target is None or is_deleting(target) or (not state.spec.get("discardChanges") and (new is None or is_deleting(new))):
         return state.fail("the new volume or its claim was deleted")
@@ -84,11 +91,11 @@ def _advance(state: MoveState, phase: str) -> Result:
         return switch.switching(state, source, target)
     if why := state.side("sender").get("error") if state.side("sender").get("failed") else hold.outgrown(state, target):
         return state.fail(why)
-    return hold.copying(state, target) if phase == moves.COPYING else hold.holding(state)
+    return hold.copying(state, target, switch) if phase == moves.COPYING else hold.holding(state, switch)
 
 
-def _resume(state: MoveState) -> Result:
-    if intents := cleanup.replace_pods(state) or hold.release(state):
+def _resume(state: MoveState, switch: Switch) -> Result:
+    if intents := cleanup.replace_pods(state) or switch.release(state):
         return state.do(intents)
     if intents := [*cleanup.drop_own(state), *cleanup.settle_switched(state), *budgets.give_back(state)]:
         return state.do(intents)
@@ -96,15 +103,19 @@ def _resume(state: MoveState) -> Result:
         return state.wait("waits for the new volume to be bound")
     if waiting := _waiting_movers(state):
         return waiting
+    if result := templates.replace_stateful_set(state):
+        return result
     if phase_of(state.move) == moves.COMPLETED and (intents := cleanup.start_expiry(state)):
         return state.do(intents)
     if phase_of(state.move) == moves.COMPLETED or is_deleting(state.move):
-        return _finish(state)
+        return _finish(state, switch)
     ready = sum(pods.is_ready(pod) and not is_deleting(pod) for pod in state.users)
     is_expected = state.users or timestamps.since(state.status.get("switchTime"), state.now) < GONE_SECONDS
     if ready < min(state.status.get("readyPods", 0), len(state.users) or 1) and (is_expected or _has_unscheduled_pod(state)):
         return state.wait(f"waits for its pods to be Ready; `moorings volume back -n {state.namespace} {state.spec['claimName']}` returns")
-    said = f"the old volume {state.side('source')['volume']} is kept"
+    if result := templates.record_stateful_set(state):
+        return result
+    said = f"the old volume {state.side('source')['volume']} is kept{templates.remark(state)}"
     return state.update(phase=moves.COMPLETED, message=said, completionTime=timestamps.stamp(state.now))
 
 
@@ -113,13 +124,13 @@ def _has_unscheduled_pod(state: MoveState) -> bool:
     return any(state.spec["claimName"] in claims_of(pod) for pod in unscheduled)
 
 
-def _undo(state: MoveState) -> Result:
-    """The annotation goes first: once it has, no write that switches the claim can succeed any more."""
+def _undo(state: MoveState, switch: Switch) -> Result:
+    """The hold goes first: once it has, no write that switches the claim can succeed any more."""
     if FINALIZER not in finalizers_of(state.move):
         return Result()
     if phase_of(state.move) == moves.PENDING:
-        return _finish(state)
-    if intents := hold.release(state):
+        return _finish(state, switch)
+    if intents := switch.release(state):
         return state.do(intents)
     if phase_of(state.move) != moves.FAILED:
         return state.fail("the move was cancelled")
@@ -127,7 +138,9 @@ def _undo(state: MoveState) -> Result:
         return state.do(intents)
     if waiting := _waiting_movers(state):
         return waiting
-    return state.do(intents) if (intents := cleanup.settle_undone(state)) else _finish(state)
+    if cleanup.awaits_binding(state):
+        return state.do(())
+    return state.do(intents) if (intents := cleanup.settle_undone(state)) else _finish(state, switch)
 
 
 def _waiting_movers(state: MoveState) -> Result | None:
@@ -136,8 +149,10 @@ def _waiting_movers(state: MoveState) -> Result | None:
     return state.do(()) if any(pod["spec"]["nodeName"] in nodes for pod in state.movers) else None
 
 
-def _finish(state: MoveState) -> Result:
+def _finish(state: MoveState, switch: Switch) -> Result:
     """Delete the snapshot, if this move has made it, and let the move go. No cache has snapshots."""
+    if result := switch.clean_up(state):
+        return result
     question = LiveRead(resources.VOLUME_SNAPSHOTS, state.namespace, state.name_of(SNAPSHOT))
     snapshot = state.view.answers.get(question)
     if snapshot is None:
@@ -202,3 +217,9 @@ def _of_pod(view: View, old: Object | None, new: Object | None) -> Iterable[Work
 def _of_volume(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     claim = (new or old or {})["spec"].get("claimRef") or {}
     return _moves_of(view, {"metadata": {}}, [f"{claim.get('namespace')}/{claim.get('name')}"])
+
+
+def _of_stateful_set(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
+    if not _is_adopted(view):
+        return ()
+    return [key_of(move) for move in view.within(VOLUME_MOVES, namespace_of(new or old or {})) if templates.has_record(move)]

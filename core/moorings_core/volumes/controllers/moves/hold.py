@@ -2,70 +2,78 @@
 
 from collections.abc import Sequence
 
+from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.component_helpers.pod_references import claims
 from moorings_core.base.component_helpers.volume_marks import HOLD
 from moorings_core.base.component_helpers.volume_matching import size
 from moorings_core.base.component_helpers.volume_nodes import is_node_path, reaches
-from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PODS
+from moorings_core.client.resources import NODES, PODS
 from moorings_core.kubernetes.controllers import pods
-from moorings_core.kubernetes.controllers.framework import Intent, LiveRead, Result
+from moorings_core.kubernetes.controllers.framework import LiveRead, Result
 from moorings_core.ports.client import ObjectList
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Object, is_deleting, name_of, uid_of
-from moorings_core.volumes.volume_moves import COPYING, HOLDING, SWITCHING, phase_of
+from moorings_core.ports.objects import Object, annotation_of, is_deleting, name_of, uid_of
+from moorings_core.volumes.volume_moves import CLAIM_REQUEST, COPYING, HOLDING, SWITCHING, phase_of
 
 from . import budgets, groups
 from .cleanup import drop_snapshot_claim
 from .objects import sides, sync_movers
 from .placement import check_relocation
 from .preflight import Refused, check_access_modes, check_pods, kubectl, must_end_first, requested
-from .state import MoveState, patch, users_of
+from .state import MoveState, users_of
+from .switch import IN_PLACE, Switch
+
+__getattr__ = names_moved_to("moorings_core.volumes.controllers.moves.switch")
 
 
-def copying(state: MoveState, target: Object) -> Result:
+def copying(state: MoveState, target: Object, switch: Switch = IN_PLACE) -> Result:
     """Keep the movers where the pods are, and hold those once little is left."""
     assert state.claim is not None
-    if state.hold not in ("", state.token):
-        return state.do(release(state))
+    if state.hold != state.token and (intents := switch.release(state)):
+        return state.do(intents)
     nodes = {pod["spec"]["nodeName"] for pod in state.users}
     if len(nodes) == 1 and state.side("source")["node"] not in nodes:
         if is_node_path(target) or is_node_path(state.volume("source") or target):
             return state.fail(f"the pods have left node {state.side('source')['node']}, and the volume's path has other data elsewhere")
         unused = {"unused": "the pods have moved to another node"} if state.side("snapshot").get("volume") else state.side("snapshot")
         return _again(state, "", sender=None, receiver=None, snapshot=unused, **sides(state, nodes.pop()))
-    if intents := [*sync_movers(state), *([] if state.side("snapshot").get("volume") else drop_snapshot_claim(state))]:
+    if intents := [*sync_movers(state, switch), *([] if state.side("snapshot").get("volume") else drop_snapshot_claim(state))]:
         return state.do(intents)
-    return _hold_when_ready(state, target)
+    return _hold_when_ready(state, target, switch)
 
 
-def _hold_when_ready(state: MoveState, target: Object) -> Result:
+def _hold_when_ready(state: MoveState, target: Object, switch: Switch) -> Result:
     assert state.claim is not None
     partners = groups.awaited(state)
-    if why := _not_copied(state) or _partner_not_copied(partners) or _group_not_holdable([state, *partners]):
+    if why := switch.obstacle(state) or _not_copied(state) or _partner_not_copied(partners) or _group_not_holdable([state, *partners]):
         return _again(state, why) if state.hold else state.wait(why)
     if intents := budgets.take(state, _users_of_all([state, *partners])):
         return state.do(intents)
     if partners and _count_ready(state.users) > state.status.get("readyPods", 0):  # a partner may stop them first
         return state.update(readyPods=_count_ready(state.users))
-    if not state.hold:
-        return state.do([patch(PERSISTENT_VOLUME_CLAIMS, state.claim, {"metadata": {"annotations": {HOLD: state.token}}})])
+    if intents := switch.hold(state):
+        return state.do(intents)
     if any(partner.hold != partner.token for partner in partners):
         return state.wait("waits until the pods' other claims are held")
     return _begin_hold(state, target)
 
 
-def holding(state: MoveState) -> Result:
+def holding(state: MoveState, switch: Switch = IN_PLACE) -> Result:
     """Switch once the agent has verified this attempt; whatever delays that for an unknown time lets the pods go on."""
     sender = state.side("sender")
     if state.hold != state.token:
-        return _again(state, f"the annotation {HOLD} was removed from the claim")
+        return _again(state, f"the annotation {HOLD} was removed from the claim" if switch.has_agents else "the hold was removed")
     if sender.get("verifiedAttempt") == state.status["attempt"]:
         return state.update(phase=SWITCHING, message="")
     if sender.get("session") != state.status.get("session") or sender.get("error"):
         return _again(state, f"the copy was interrupted: {sender.get('error') or 'the mover has started again'}")
     if lost := [side for side in ("source", "target") if not state.is_node_ready(side)]:
         return _again(state, f"node {state.side(lost[0])['node']} is not Ready")
-    return state.do([*sync_movers(state), *budgets.take(state, state.users)])
+    if why := switch.obstacle(state):
+        return _again(state, why)
+    if intents := [*sync_movers(state, switch), *budgets.take(state, state.users)]:
+        return state.do(intents)
+    return switch.stop_pods(state) or state.do(())
 
 
 def waits_for_pods(state: MoveState) -> bool:
@@ -74,18 +82,13 @@ def waits_for_pods(state: MoveState) -> bool:
     return is_copied and bool(_group_not_holdable([state, *groups.awaited(state)]))
 
 
-def release(state: MoveState) -> list[Intent]:
-    """Let containers start with the claim's volume again."""
-    if state.claim is None or not state.hold:
-        return []
-    return [patch(PERSISTENT_VOLUME_CLAIMS, state.claim, {"metadata": {"annotations": {HOLD: None}}})]
-
-
 def outgrown(state: MoveState, target: Object) -> str:
     """Return how the claim has become too large for the new volume, or ""."""
     assert state.claim is not None
     capacity = str(target["spec"]["capacity"]["storage"])
-    if size(requested(state.claim)) > size(capacity):
+    may_shrink = state.spec.get("size") or annotation_of(target, CLAIM_REQUEST)
+    accepted = max(size(capacity), size(state.side("source")["size"])) if may_shrink else size(capacity)
+    if size(requested(state.claim)) > accepted:
         return f"the claim has grown to {requested(state.claim)}, and the new volume has {capacity}: move it again"
     return ""
 
@@ -106,7 +109,8 @@ def _begin_hold(state: MoveState, target: Object) -> Result:
         return state.update(phase=SWITCHING, message="", readyPods=0)
     names = ", ".join(name_of(pod) for pod in users[:5])
     said = f"holds {names} for the final comparison" if users else "makes the final comparison"
-    return state.update(phase=HOLDING, message=said, readyPods=ready, session=state.side("sender").get("session"))
+    held = list(map(uid_of, users))
+    return state.update(phase=HOLDING, message=said, readyPods=ready, heldPods=held, session=state.side("sender").get("session"))
 
 
 def _count_ready(users: Sequence[Object]) -> int:
@@ -170,4 +174,4 @@ def _not_holdable(state: MoveState, users: Sequence[Object], target: Object) -> 
 
 def _again(state: MoveState, why: str, **more: object) -> Result:
     """Go back to copying with a new attempt: nothing that was verified for the one before counts."""
-    return state.update(phase=COPYING, message=why, attempt=state.status["attempt"] + 1, session=None, **more)
+    return state.update(phase=COPYING, message=why, attempt=state.status["attempt"] + 1, session=None, heldPods=None, **more)

@@ -14,6 +14,7 @@ from .objects import metadata
 from .placement import reading_nodes
 from .preflight import Refused, source_of
 from .state import POLL_SECONDS, MoveState
+from .switch import IN_PLACE, Switch
 
 POD = "measure"
 MEASURING_SECONDS = 3600.0
@@ -22,7 +23,7 @@ KEEP_SECONDS = 60.0
 """The same for one that has ended"""
 
 
-def measuring(state: MoveState) -> Result:
+def measuring(state: MoveState, switch: Switch = IN_PLACE) -> Result:
     """Return the next step of a dry run. It stays Pending until its pod has released the volume."""
     if phase_of(state.move) != PENDING:
         left = KEEP_SECONDS - timestamps.since(state.status.get("completionTime"), state.now)
@@ -30,25 +31,27 @@ def measuring(state: MoveState) -> Result:
     if timestamps.since(state.move["metadata"]["creationTimestamp"], state.now) > MEASURING_SECONDS:
         return Result([writes.delete(VOLUME_MOVES, state.move)])
     if not state.side("source"):
-        return _begin(state)
+        return _begin(state, switch)
     sender = state.side("sender")
     if not ("contents" in sender or sender.get("failed") or _is_claim_gone(state)):
         if state.movers and state.status.get("message"):  # the API has admitted the pod after all
             return _write(state, message="")
-        pod = mover_pod(metadata(state, POD), state.side("source")["node"], [state.spec["claimName"]])
-        return state.do([] if state.movers else [Intent(Create(PODS, pod), ignored_errors=(AlreadyExists,))])
+        if state.movers:
+            return state.do(())
+        pod = switch.mover(state, mover_pod(metadata(state, POD), state.side("source")["node"], [state.spec["claimName"]]))
+        return switch.prepare(state) or state.do([Intent(Create(PODS, pod), ignored_errors=(AlreadyExists,))])
     if state.movers:
         return state.do(writes.delete(PODS, pod) for pod in state.movers if not is_deleting(pod))
     return _end(state, COMPLETED if "contents" in sender else FAILED, sender.get("error", ""))
 
 
-def _begin(state: MoveState) -> Result:
+def _begin(state: MoveState, switch: Switch) -> Result:
     try:
         source = source_of(state.claim, state.spec["claimName"], state.view)
         nodes = reading_nodes(source, state.users, state.view)
     except Refused as refusal:
         return _end(state, FAILED, str(refusal))
-    able = [name for name in nodes if _measures(state.view.get(NODES, name) or {})]
+    able = [name for name in nodes if not switch.has_agents or _measures(state.view.get(NODES, name) or {})]
     if not able:
         return _end(state, FAILED, f"the agent of {nodes[0]} is of an earlier release")
     return _write(state, phase=PENDING, source={"volume": name_of(source), "node": able[0], "pod": state.name_of(POD)})

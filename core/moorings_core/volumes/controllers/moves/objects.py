@@ -10,8 +10,10 @@ from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
 from moorings_core.ports.objects import Object, name_of, status_of
 from moorings_core.volumes.controllers.mover_objects import create_held_claim, mover_pod, own_metadata
+from moorings_core.volumes.volume_moves import HOLDING, phase_of
 
 from .state import NEW, MoveState
+from .switch import IN_PLACE, Switch
 
 SNAPSHOT = "snapshot"
 
@@ -37,9 +39,9 @@ def sides(state: MoveState, source_node: str) -> Object:
     }
 
 
-def sync_movers(state: MoveState) -> list[Intent]:
+def sync_movers(state: MoveState, switch: Switch = IN_PLACE) -> list[Intent]:
     """Create and delete mover pods: one on each of the two nodes, or one where that is the same."""
-    wanted = _wanted(state)
+    wanted = {name: switch.mover(state, pod) for name, pod in _wanted(state).items()}
     present = {name_of(pod): pod for pod in state.movers}
     unwanted = [pod for name, pod in present.items() if name not in wanted or status_of(pod).get("phase") == "Failed"]
     missing = [Intent(Create(PODS, pod), ignored_errors=(AlreadyExists,)) for name, pod in wanted.items() if name not in present]
@@ -49,7 +51,7 @@ def sync_movers(state: MoveState) -> list[Intent]:
 def _wanted(state: MoveState) -> dict[str, Object]:
     source, target = state.side("source"), state.side("target")
     if state.spec.get("discardChanges"):
-        return {source["pod"]: _pod(state, source, ())} if state.users else {}
+        return {source["pod"]: _pod(state, source, ())} if state.users or phase_of(state.move) == HOLDING else {}
     frozen = [state.name_of(SNAPSHOT)] if state.side("snapshot").get("volume") else []
     read, written = [state.spec["claimName"], *frozen], [state.name_of(NEW)]
     if source["pod"] == target["pod"]:

@@ -30,7 +30,8 @@ from moorings_core.volumes.controllers.pod_rules import Place
 from moorings_core.volumes.volume_moves import READ_ON
 
 from .confinement import Confinement, Need
-from .preflight import Refused, Wanted, check_access_modes, check_pods, driver_of, is_ephemeral, source_of, wanted_volume
+from .preflight import Refused, Wanted, check_access_modes, check_pods, driver_of, is_csi, is_ephemeral, source_of, wanted_volume
+from .switch import IN_PLACE, Switch
 
 BY_CLASS = "class of move"
 Filter = tuple[Callable[[Object], bool], str]
@@ -41,7 +42,7 @@ class MovePlan(NamedTuple):
     """relocates: pods are replaced on another node. room: the name of the CSIStorageCapacity that the new volume takes from, or "".
 
     place: the nodes that will reach the volume. is_local: a new volume belongs to its node. is_confining: some nodes lose it.
-    stranded: the workloads that the node or volume which was asked for leaves no node.
+    stranded: the workloads that the node or volume which was asked for leaves no node. recreates: the claim and its pods are replaced.
     """
 
     source: Object
@@ -54,15 +55,23 @@ class MovePlan(NamedTuple):
     is_local: bool = False
     is_confining: bool = False
     stranded: Sequence[Need] = ()
+    recreates: bool = False
 
 
 def plan_move(
-    spec: Object, claim: Object | None, users: Sequence[Object], view: View, taken: Mapping[str, int], confinement: Confinement
+    spec: Object,
+    claim: Object | None,
+    users: Sequence[Object],
+    view: View,
+    taken: Mapping[str, int],
+    confinement: Confinement,
+    switch: Switch = IN_PLACE,
 ) -> MovePlan:
     """Return how a claim is moved. taken: bytes of each CSIStorageCapacity that earlier moves will have used. Raises Refused."""
     source = source_of(claim, spec["claimName"], view)
     assert claim is not None
     wanted = wanted_volume(spec, claim, source, view)
+    switch.check(claim, source, wanted, users, view)
     check_pods(users, force=bool(spec.get("force")), relocates=False)
     check_access_modes(users, wanted.access_modes)
     readers = _readers(source, users, view) if spec.get("discardChanges") else _ready_readers(source, users, view, confinement)
@@ -84,7 +93,9 @@ def plan_move(
     is_confining = not confinement.pods.reach_of(source) <= place
     stranded = [need for need in confinement.needs(key_of(claim)) if place.isdisjoint(need.nodes)] if is_chosen and is_confining else ()
     source_node = name_of(node) if near or not readers else readers[0]
-    return MovePlan(source, wanted, source_node, name_of(node), relocates, room, place, is_local, is_confining, stranded)
+    return MovePlan(
+        source, wanted, source_node, name_of(node), relocates, room, place, is_local, is_confining, stranded, not switch.has_agents
+    )
 
 
 def reading_nodes(source: Object, users: Sequence[Object], view: View) -> list[str]:
@@ -158,7 +169,7 @@ def _reads(node: Object, volume: Object, view: View) -> bool:
 
 def _has_driver(node: Object, driver: str, view: View) -> bool:
     registered = (view.get(CSI_NODES, name_of(node)) or {"spec": {}})["spec"].get("drivers") or ()
-    return not driver or any(each["name"] == driver for each in registered)
+    return not is_csi(driver) or any(each["name"] == driver for each in registered)
 
 
 def _near(spec: Object, wanted: Wanted, readers: Sequence[str], view: View, confinement: Confinement) -> Sequence[Object]:

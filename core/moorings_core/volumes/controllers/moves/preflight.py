@@ -11,8 +11,8 @@ from moorings_core.kubernetes.controllers.controller_ref import controller_of
 from moorings_core.kubernetes.controllers.framework import View
 from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import NO_PROVISIONER
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.objects import Object, annotation_of, name_of, namespace_of, status_of, uid_of
-from moorings_core.volumes.volume_moves import INCOMPLETE, is_former
+from moorings_core.ports.objects import Object, annotation_of, name_of, namespace_of, status_of
+from moorings_core.volumes.volume_moves import CLAIM_REQUEST, INCOMPLETE, is_kept_for
 
 
 class Refused(MooringsError):
@@ -69,15 +69,15 @@ def wanted_volume(spec: Object, claim: Object, source: Object, view: View) -> Wa
         known = ", ".join(sorted(name_of(each) for each in view.all(STORAGE_CLASSES) if each["provisioner"] != NO_PROVISIONER))
         raise Refused(f"there is no StorageClass {name!r} with a provisioner: choose one of {known or 'none'} with --class")
     least = least_size(claim, source)
-    if size(spec.get("size") or least) < size(least):
-        raise Refused(f"a volume can only become larger: it has {least}, and --size asks for {spec['size']}")
+    if size(spec.get("size") or least) < size(least) and source["spec"].get("volumeMode") == "Block":
+        raise Refused(f"a raw block volume can only become larger: it has {least}, and --size asks for {spec['size']}")
     modes = spec.get("accessModes") or source["spec"]["accessModes"]
     check_new_volume(claim, modes, storage_class["provisioner"], view)
     return Wanted(storage_class, None, spec.get("size") or least, modes)
 
 
 def least_size(claim: Object, source: Object) -> str:
-    """Return the size of a claim's new volume, unless a move asks for more."""
+    """Return the size of a claim's new volume, unless a move asks for another."""
     return max(str(source["spec"]["capacity"]["storage"]), requested(claim), key=size)
 
 
@@ -126,6 +126,11 @@ def driver_of(volume: Object) -> str:
     return str((volume["spec"].get("csi") or {}).get("driver", ""))
 
 
+def is_csi(provisioner: str) -> bool:
+    """Whether a provisioner is a CSI driver. Source: the CSI specification, GetPluginInfo; other provisioners are named DOMAIN/NAME."""
+    return bool(provisioner) and "/" not in provisioner
+
+
 def kubectl(verb: str, obj: Object) -> str:
     """Return a command about an object."""
     return f"kubectl -n {namespace_of(obj)} {verb} {name_of(obj)}"
@@ -134,10 +139,10 @@ def kubectl(verb: str, obj: Object) -> str:
 def _former(spec: Object, claim: Object, view: View) -> Wanted:
     name = spec["volumeName"]
     volume = view.get(PERSISTENT_VOLUMES, name)
-    if volume is None or not is_former(volume) or volume["spec"]["claimRef"]["uid"] != uid_of(claim):
+    if volume is None or not is_kept_for(volume, claim):
         raise Refused(f"{name} is not a former volume of claim {name_of(claim)}: `moorings volume moves` lists those that are kept")
     capacity = str(volume["spec"]["capacity"]["storage"])
-    if size(capacity) < size(requested(claim)):
+    if size(capacity) < size(annotation_of(volume, CLAIM_REQUEST) or requested(claim)):
         raise Refused(
             f"the claim has grown to {requested(claim)}, and {name} has {capacity}: `moorings volume move --class {class_of(volume)}`"
         )

@@ -29,7 +29,7 @@ from .objects import create_claim, sides
 from .placement import MovePlan, plan_move
 from .preflight import Refused
 from .state import NEW, MoveState, patch
-from .switch import reference
+from .switch import IN_PLACE, Switch, reference
 
 FINALIZER = "storage.moorings.dev/move"
 QUEUED = "waits for the move of"
@@ -53,25 +53,25 @@ def workloads_of(move: Object) -> Iterable[str]:
     return () if is_over(move) else status_of(move).get("workloads") or ()
 
 
-def pending(state: MoveState) -> Result:
+def pending(state: MoveState, switch: Switch = IN_PLACE) -> Result:
     """Begin a move that can succeed, once it is its turn."""
     if (before := _predecessor(state.move, state.view)) is not None:
         namespace = namespace_of(before)
         waiting = state.wait(f"{QUEUED} {namespace}/{before['spec']['claimName']}")
         if namespace == state.namespace:
             return Result(waiting.intents)
-        if not _is_held_up(before, state):
+        if not _is_held_up(before, state, switch):
             return waiting
     if intents := groups.track_stall(state):
         return state.do(intents)
     if groups.awaits_members(state):
         return state.wait("waits until the moves of the pods' other claims are created")
     try:
-        plan = _plan(state)
+        plan = _plan(state, switch)
     except Refused as refusal:
         return state.update(phase=PENDING, message=str(refusal), workloads=None)
     assert state.claim is not None
-    workloads = sorted({uid_of(state.claim), *map(_workload, state.users)})
+    workloads = sorted({switch.claim_uid(state.claim), *map(_workload, state.users)})
     if state.status.get("workloads") != workloads:  # a step of its own: two moves that begin together see each other
         return state.update(phase=PENDING, workloads=workloads)
     if rival := _rival(state, workloads, groups.partners(state) if plan.source_node == plan.target_node else ()):
@@ -80,7 +80,7 @@ def pending(state: MoveState) -> Result:
         return state.do([writes.with_finalizer(VOLUME_MOVES, state.move, FINALIZER)])
     source = {"volume": name_of(plan.source), "node": plan.source_node, "size": str(plan.source["spec"]["capacity"]["storage"])}
     target = {"node": plan.target_node, "size": plan.wanted.size} | ({"volume": name_of(plan.wanted.volume)} if plan.wanted.volume else {})
-    begun = {"claimUID": uid_of(state.claim), "startTime": timestamps.stamp(state.now), "attempt": 1}
+    begun = {"claimUID": switch.claim_uid(state.claim), "startTime": timestamps.stamp(state.now), "attempt": 1}
     return state.update(phase=PROVISIONING, message="", source=source, target=target, **begun)
 
 
@@ -90,12 +90,12 @@ def uses_volume(move: Object, name: str) -> bool:
     return not is_over(move) and name in (move["spec"].get("volumeName"), source.get("volume"))
 
 
-def provisioning(state: MoveState, source: Object) -> Result:
+def provisioning(state: MoveState, source: Object, switch: Switch = IN_PLACE) -> Result:
     """Get the new volume, then the snapshot."""
     if state.spec.get("volumeName") and state.volume("target") is None:
         return state.fail(f"the former volume {state.spec['volumeName']} is no longer kept")
     if state.spec.get("discardChanges"):
-        return state.update(phase=COPYING, **sides(state, state.side("source")["node"]))
+        return switch.prepare(state) or state.update(phase=COPYING, **sides(state, state.side("source")["node"]))
     new, target = state.own_claim(NEW), state.side("target")
     if new is None:
         return state.do([create_claim(state, NEW, target["node"], target["size"], _new_spec(state, source))])
@@ -109,9 +109,9 @@ def provisioning(state: MoveState, source: Object) -> Result:
         return state.wait(f"waits for the new volume: {events_of(state)}")
     if target.get("volume") != new["spec"]["volumeName"]:
         return state.update(target=target | {"volume": new["spec"]["volumeName"]})
-    if not state.side("snapshot"):
+    if switch.has_agents and not state.side("snapshot"):
         return snapshot.prepare(state, source)
-    return state.update(phase=COPYING, message="", **sides(state, state.side("source")["node"]))
+    return switch.prepare(state) or state.update(phase=COPYING, message="", **sides(state, state.side("source")["node"]))
 
 
 def events_of(state: MoveState) -> str:
@@ -119,9 +119,9 @@ def events_of(state: MoveState) -> str:
     return f"`kubectl -n {state.namespace} events --for pvc/{state.name_of(NEW)}`"
 
 
-def _plan(state: MoveState) -> MovePlan:
+def _plan(state: MoveState, switch: Switch) -> MovePlan:
     planned = {Key(state.namespace, state.spec["claimName"]): annotation_of(state.move, PLANNED_NODE)}
-    return plan_move(state.spec, state.claim, state.users, state.view, {}, Confinement(state.view, planned=planned))
+    return plan_move(state.spec, state.claim, state.users, state.view, {}, Confinement(state.view, planned=planned), switch)
 
 
 def _predecessor(move: Object, view: View) -> Object | None:
@@ -130,7 +130,7 @@ def _predecessor(move: Object, view: View) -> Object | None:
     return None if before is None or is_over(before) else before
 
 
-def _is_held_up(move: Object, state: MoveState) -> bool:
+def _is_held_up(move: Object, state: MoveState, switch: Switch) -> bool:
     """Whether a move may wait indefinitely for its pods or its preflight, itself or behind other moves of its namespace."""
     namespace = namespace_of(move)
     for _ in range(state.view.count(VOLUME_MOVES, "namespace", namespace)):  # `after` may form a cycle
@@ -142,13 +142,13 @@ def _is_held_up(move: Object, state: MoveState) -> bool:
     if phase_of(move) == RESUMING:
         return timestamps.since(blocker.status.get("switchTime"), state.now) > READY_SECONDS
     if phase_of(move) == PENDING:
-        return _predecessor(move, state.view) is None and _is_refused(blocker)
+        return _predecessor(move, state.view) is None and _is_refused(blocker, switch)
     return hold.waits_for_pods(blocker)
 
 
-def _is_refused(state: MoveState) -> bool:
+def _is_refused(state: MoveState, switch: Switch) -> bool:
     try:
-        _plan(state)
+        _plan(state, switch)
     except Refused:
         return timestamps.since(state.move["metadata"]["creationTimestamp"], state.now) > READY_SECONDS
     return False

@@ -14,7 +14,7 @@ from moorings_core.kubernetes.controllers.volumes.attachdetach import claim_keys
 from moorings_core.ports.client import Patch
 from moorings_core.ports.objects import Object, Resource, annotation_of, name_of, namespace_of, owner_references_of, status_of, uid_of
 from moorings_core.volumes.controllers.mover_objects import BY_CLAIM, BY_MOVE
-from moorings_core.volumes.volume_moves import FAILED, phase_of
+from moorings_core.volumes.volume_moves import FAILED, phase_of, uids_of
 
 NEW = "new"
 POLL_SECONDS = 1.0
@@ -47,7 +47,7 @@ class MoveState:
 
     @property
     def token(self) -> str:
-        """The annotation by which this attempt holds the claim."""
+        """The mark by which this attempt holds the claim."""
         return f"{self.uid}/{self.status.get('attempt', 0)}"
 
     @cached_property
@@ -57,13 +57,14 @@ class MoveState:
         owners = owner_references_of(self.move)
         planned = (owner["uid"] for owner in owners if (owner["kind"], owner["name"]) == ("PersistentVolumeClaim", self.spec["claimName"]))
         uid = self.status.get("claimUID") or next(planned, None)
-        return found if found is not None and uid in (None, uid_of(found)) else None
+        return found if found is not None and uid in (None, *uids_of(found)) else None
 
     @property
     def hold(self) -> str:
-        """The claim's annotation, if an attempt of this move has written it."""
-        found = annotation_of(self.claim, HOLD) if self.claim else ""
-        return found if found.startswith(f"{self.uid}/") else ""
+        """The token with which an attempt of this move holds the claim: in its annotation, or in the old volume's claimRef."""
+        source = self.volume("source")
+        marks = (annotation_of(self.claim, HOLD) if self.claim else "", holder_of(source) if source else "")
+        return next((mark for mark in marks if mark.startswith(f"{self.uid}/")), "")
 
     @cached_property
     def users(self) -> list[Object]:
@@ -85,7 +86,8 @@ class MoveState:
             return None
         holder = volume["spec"].get("claimRef") or {}
         is_of_move = (holder.get("namespace"), holder.get("name")) == (self.namespace, self.name_of(NEW))
-        is_of_claim = holder.get("uid", "") == self.status.get("claimUID")
+        uids = (self.status.get("claimUID"), self.claim and uid_of(self.claim))
+        is_of_claim = holder_of(volume) in uids or holder_of(volume).startswith(f"{self.uid}/")
         return volume if (is_of_move or is_of_claim) and (side == "source" or role_of(volume) != FORGOTTEN) else None
 
     def name_of(self, part: str) -> str:
@@ -125,6 +127,11 @@ class MoveState:
         refused = [str(error) for error in self.view.errors if error.code in (400, 403, 422)]
         said = self.wait(f"waits for the API to accept: {refused[0]}").intents if refused else ()
         return Result([*intents, *said], requeue_after=POLL_SECONDS)
+
+
+def holder_of(volume: Object) -> str:
+    """Return the uid in a volume's claimRef, or ""."""
+    return str((volume["spec"].get("claimRef") or {}).get("uid", ""))
 
 
 def own_name(move: Object, part: str) -> str:

@@ -90,7 +90,7 @@ def validate_update(new: Object, old: Object) -> list[FieldError]:
     if bound and _fixed_resources(before) != _fixed_resources(after):
         changed.append("resources")
     found = [forbidden(SPEC, f"{FIXED}\nchanged: {', '.join(changed)}")] if changed else []
-    found += _shrunk(after, before, status)
+    found += [] if is_switched(new, old) else _shrunk(after, before, status)
     if before.get("volumeMode") != after.get("volumeMode"):
         found.append(invalid("volumeMode", after.get("volumeMode"), IMMUTABLE))
     return found + _class_kept(after, before, status)

@@ -1,0 +1,39 @@
+"""What can't be moved safely by creating the claim again."""
+
+from collections.abc import Sequence
+
+from moorings_core.base.component_helpers.storage_class import class_of
+from moorings_core.client.resources import PERSISTENT_VOLUMES
+from moorings_core.kubernetes.controllers.controller_ref import controller_of
+from moorings_core.kubernetes.controllers.framework import View
+from moorings_core.ports.objects import Object, finalizers_of, name_of
+from moorings_core.volumes.controllers.moves.preflight import Refused, Wanted, kubectl
+
+PROTECTION = "kubernetes.io/pvc-protection"
+
+
+def check_claim(claim: Object, users: Sequence[Object]) -> None:
+    """Raise Refused if deleting a claim or its pods would do harm."""
+    if foreign := [name for name in finalizers_of(claim) if name != PROTECTION]:
+        raise Refused(
+            f"claim {name_of(claim)} has the finalizer {foreign[0]}, whose controller would take the switch for a deletion: "
+            f"wait until it is gone, or remove it with `{kubectl('edit pvc', claim)}`"
+        )
+    for pod in users:
+        if controller_of(pod) is None:
+            raise Refused(f"pod {name_of(pod)} has no owner that would replace it after the switch: `{kubectl('delete pod', pod)}` first")
+
+
+def check_volumes(source: Object, wanted: Wanted, users: Sequence[Object], view: View) -> None:
+    """Raise Refused if a mover could not mount the old volume, or would overwrite a volume that is not new."""
+    if users and "ReadWriteOncePod" in source["spec"]["accessModes"]:
+        raise Refused(f"pod {name_of(users[0])} has the ReadWriteOncePod volume, so no mover can read it: scale its workload to 0 first")
+    storage_class = wanted.storage_class
+    if storage_class is None or storage_class.get("volumeBindingMode") == "WaitForFirstConsumer":
+        return
+    for volume in view.all(PERSISTENT_VOLUMES):
+        if class_of(volume) == name_of(storage_class) and not volume["spec"].get("claimRef"):
+            raise Refused(
+                f"class {name_of(storage_class)} has the unbound volume {name_of(volume)}, which the move could get and overwrite: "
+                "delete it, or reserve it with a claimRef"
+            )
