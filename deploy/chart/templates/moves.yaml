@@ -11,7 +11,7 @@ kind: ClusterRole
 metadata: {name: moorings-moves}
 rules:
 - {apiGroups: [storage.moorings.dev], resources: [volumemoves], verbs: [get, list, watch, update, patch, delete]}
-- {apiGroups: [storage.moorings.dev], resources: [volumemoves/status, volumemoves/finalizers], verbs: [update, patch]}
+- {apiGroups: [storage.moorings.dev], resources: [volumemoves/status, volumemoves/finalizers], verbs: [get, update, patch]}
 - {apiGroups: [""], resources: [persistentvolumes], verbs: [list, watch, patch]}
 - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [list, watch, create, patch, delete]}
 - {apiGroups: [""], resources: [persistentvolumeclaims/status], verbs: [patch]}
