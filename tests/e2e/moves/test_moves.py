@@ -70,6 +70,34 @@ def test_a_claim_moves_returns_and_forgets_and_only_its_volume_name_changes(db):
     db.lab.wait_for("nothing of the moves is left", db.is_tidy)
 
 
+def test_a_grown_claim_shrinks_and_its_template_follows_without_another_restart(db):
+    db.start("subvolumes", size="64Mi")
+    db.lab.kubectl("patch", "pvc/data-db-0", "-n", db.namespace, "-p", '{"spec": {"resources": {"requests": {"storage": "96Mi"}}}}')
+    db.lab.wait_for("the claim grows", lambda: db.get("pvc", "data-db-0")["status"]["capacity"]["storage"] == "96Mi")
+    first = db.get("pod", "db-0")["metadata"]["uid"]
+
+    moved = db.moorings("move", "data-db-0", "--class", "local", "--size", "24Mi", "--update-template")
+
+    assert "gets `storageClassName: local` and `storage: 24Mi`" in moved.stderr
+    assert db.has_every_record()
+    db.lab.kubectl("scale", "statefulset/db", "-n", db.namespace, "--replicas=2")
+    db.goes_on("db-1")
+    for name in ("data-db-0", "data-db-1"):
+        assert (db.backend(name), db.volume(name)["spec"]["capacity"]["storage"]) == ("image", "24Mi")
+        assert db.get("pvc", name)["spec"]["resources"]["requests"]["storage"] == "24Mi"
+    second = db.get("pod", "db-0")
+    assert (second["metadata"]["uid"], second["status"]["containerStatuses"][0]["restartCount"]) == (first, 1)
+
+
+def test_a_class_is_left_for_another_with_one_pause(db):
+    db.start(wal=True)
+    swap = ("swap", "storage", "local", "--to-class", "subvolumes")
+    assert "the next replica of StatefulSet db still gets a volume of class local" in db.lab.moorings(*swap).stdout
+    assert (db.backend(), db.backend("wal-db-0"), db.has_every_record(file="/wal/log")) == ("btrfs", "btrfs", True)
+    assert db.get("pod", "db-0")["status"]["containerStatuses"][0]["restartCount"] == 1
+    assert "0 volumes" in db.lab.moorings(*swap).stdout
+
+
 def test_a_return_that_discards_gives_the_data_as_it_was_and_a_kept_volume_goes_in_time(db):
     db.lab.apply(claim("data") + pod("app", "data"), db.namespace)
     db.lab.wait_ready("app", namespace=db.namespace)

@@ -46,6 +46,7 @@ def cluster_file(values):
         ({"cni": {"enabled": False}, "csi": {"enabled": True}}, {"csi"}),
         ({"cni": {"enabled": False}, "csi": {"enabled": True, "backend": "aws", "snapshots": True}}, {"csi", "csi-controller"}),
         (GCE, {"cloud"}),
+        ({"cni": {"enabled": False}, "moves": {"enabled": True}}, {"moves"}),
     ],
 )
 def test_each_switch_works_alone(values, workloads):

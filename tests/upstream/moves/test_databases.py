@@ -86,37 +86,37 @@ def operator(lab):
     lab.kubectl("rollout", "status", "deployment/cnpg-controller-manager", "-n", "cnpg-system", "--timeout=200s", timeout=220)
 
 
-@pytest.mark.parametrize("instances", [1, 2])
-def test_cloudnative_pg_keeps_its_rows(lab, namespace, operator, instances):
+@pytest.mark.parametrize("volumes", [["storage"], ["storage", "walStorage"]], ids=["one claim", "two claims"])
+def test_cloudnative_pg_keeps_its_rows(lab, namespace, operator, volumes):
     def patch(spec):
         lab.kubectl("patch", "cluster/shop", "-n", namespace, "--type=merge", "-p", json.dumps({"spec": spec}))
 
-    def wait_until_healthy():
+    def wait_until_healthy(instances=1):
         def is_healthy():
             status = lab.get("cluster", "shop", "-n", namespace).get("status", {})
             return (status.get("phase"), status.get("readyInstances")) == ("Cluster in healthy state", instances)
 
         lab.wait_for("the operator to be content", is_healthy, 400)
 
-    spec = {"instances": instances, "imageName": POSTGRES, "smartShutdownTimeout": 1, "storage": {"size": "800Mi"}}
-    if instances > 1:  # the operator may fail over when the primary stops, which loses no row only with synchronous replication
-        spec["postgresql"] = {"synchronous": {"method": "any", "number": 1}}
+    spec = {"instances": 1, "imageName": POSTGRES, "smartShutdownTimeout": 1, **{volume: {"size": "800Mi"} for volume in volumes}}
     cluster = {"apiVersion": "postgresql.cnpg.io/v1", "kind": "Cluster", "metadata": {"name": "shop"}, "spec": spec}
     lab.wait_for("the webhook", lambda: lab.apply(json.dumps(cluster), namespace) is None, 120)
     wait_until_healthy()
     keys = {"PGHOST": "host", "PGUSER": "user", "PGPASSWORD": "password", "PGDATABASE": "dbname"}
-    client = Client(
-        lab, namespace, [{"name": name, "valueFrom": {"secretKeyRef": {"name": "shop-app", "key": key}}} for name, key in keys.items()]
-    )
-    assert "PodDisruptionBudget shop-primary" in " ".join(
-        lab.command("swap", "storage", "local-path", "--to-class", "image", "--dry-run").stdout.split()
-    )
+    variables = [{"name": name, "valueFrom": {"secretKeyRef": {"name": "shop-app", "key": key}}} for name, key in keys.items()]
+    client = Client(lab, namespace, variables)
+    plan = lab.command("swap", "storage", "local-path", "--to-class", "image", "--dry-run").stdout
+    assert "PodDisruptionBudget shop-primary" in " ".join(plan.split())
     patch({"enablePDB": False})
     for old, new in (("local-path", "image"), ("image", "ceph")):
-        patch({"storage": {"storageClass": new}})
+        patch({volume: {"storageClass": new} for volume in volumes})
         lab.command("swap", "storage", old, "--to-class", new, "--keep", "0s")
         wait_until_healthy()
         client.require_all_rows()
-        assert [claim["spec"]["storageClassName"] for claim in lab.get("pvc", "-n", namespace)["items"]] == [new] * instances
+        assert [claim["spec"]["storageClassName"] for claim in lab.get("pvc", "-n", namespace)["items"]] == [new] * len(volumes)
+    if len(volumes) == 1:
+        patch({"instances": 2})
+        wait_until_healthy(2)
+        assert "also runs the replica shop-2" in lab.command("volume", "move", "shop-1", "-n", namespace, check=False).stderr
     lab.delete("cluster", "shop", namespace=namespace)
     lab.wait_for("the claims to go with their owner", lambda: not lab.get("pvc", "-n", namespace)["items"], 180)

@@ -142,10 +142,11 @@ def require_completion(lab, namespace, database):
     assert class_of_database(lab, namespace) == "image"
 
 
-@pytest.mark.parametrize("victim", ["chart mover", "volumes.copier"])
+@pytest.mark.parametrize("victim", ["chart [m]over", "volumes[.]copier"], ids=["mover", "copier"])
 def test_a_mover_dies_while_the_pods_are_held(lab, namespace, victim):
     database = hold_slowly(lab, namespace)
-    lab.node("node-2", "pkill", "-KILL", "-f", victim)
+    [pid] = lab.node("node-2", "pgrep", "-f", victim).split()
+    lab.node("node-2", "kill", "-KILL", pid)
     require_completion(lab, namespace, database)
 
 

@@ -21,6 +21,7 @@ from moorings_core.volumes.volume_moves import phase_of
 
 from . import budgets, cleanup, groups, hold, measuring, placement, start, templates
 from .objects import SNAPSHOT
+from .preflight import must_end_first
 from .start import FINALIZER, is_over
 from .state import NEW, MoveState
 from .switch import IN_PLACE, Switch, has_switched
@@ -109,9 +110,10 @@ def _resume(state: MoveState, switch: Switch) -> Result:
         return state.do(intents)
     if phase_of(state.move) == moves.COMPLETED or is_deleting(state.move):
         return _finish(state, switch)
-    ready = sum(pods.is_ready(pod) and not is_deleting(pod) for pod in state.users)
-    is_expected = state.users or timestamps.since(state.status.get("switchTime"), state.now) < GONE_SECONDS
-    if ready < min(state.status.get("readyPods", 0), len(state.users) or 1) and (is_expected or _has_unscheduled_pod(state)):
+    lasting = [pod for pod in state.users if not must_end_first(pod)]  # a Job's pod says nothing of those that were held
+    ready = sum(pods.is_ready(pod) and not is_deleting(pod) for pod in lasting)
+    is_expected = lasting or timestamps.since(state.status.get("switchTime"), state.now) < GONE_SECONDS
+    if ready < min(state.status.get("readyPods", 0), len(lasting) or 1) and (is_expected or _has_unscheduled_pod(state)):
         return state.wait(f"waits for its pods to be Ready; `moorings volume back -n {state.namespace} {state.spec['claimName']}` returns")
     if result := templates.record_stateful_set(state):
         return result

@@ -2,17 +2,19 @@
 
 from collections.abc import Sequence
 
+from moorings_core.base.component_helpers.pod_references import claims
 from moorings_core.base.component_helpers.storage_class import class_of
-from moorings_core.client.resources import PERSISTENT_VOLUMES
+from moorings_core.client.resources import PERSISTENT_VOLUMES, PODS, STATEFUL_SETS
+from moorings_core.kubernetes.controllers import pods
 from moorings_core.kubernetes.controllers.controller_ref import controller_of
 from moorings_core.kubernetes.controllers.framework import View
-from moorings_core.ports.objects import Object, finalizers_of, name_of
+from moorings_core.ports.objects import Object, finalizers_of, name_of, namespace_of
 from moorings_core.volumes.controllers.moves.preflight import Refused, Wanted, kubectl
 
 PROTECTION = "kubernetes.io/pvc-protection"
 
 
-def check_claim(claim: Object, users: Sequence[Object]) -> None:
+def check_claim(claim: Object, users: Sequence[Object], view: View) -> None:
     """Raise Refused if deleting a claim or its pods would do harm."""
     if foreign := [name for name in finalizers_of(claim) if name != PROTECTION]:
         raise Refused(
@@ -22,6 +24,21 @@ def check_claim(claim: Object, users: Sequence[Object]) -> None:
     for pod in users:
         if controller_of(pod) is None:
             raise Refused(f"pod {name_of(pod)} has no owner that would replace it after the switch: `{kubectl('delete pod', pod)}` first")
+    _check_operator(claim, view)
+
+
+def _check_operator(claim: Object, view: View) -> None:
+    """An operator that counts its replicas by their claims rebuilds one that is missing, over the moved data. CloudNativePG does."""
+    owner = controller_of(claim)
+    if owner is None or owner["kind"] == STATEFUL_SETS.kind:
+        return
+    for pod in view.within(PODS, namespace_of(claim)):
+        used = claims(pod)
+        if (controller_of(pod) or {}).get("uid") == owner["uid"] and used and name_of(claim) not in used and not pods.is_finished(pod):
+            raise Refused(
+                f"{owner['kind']} {owner['name']} also runs the replica {name_of(pod)}, so its operator would take the switch for the loss "
+                "of a replica, and rebuild it: let the operator replace its replicas with the new class, or scale it to one first"
+            )
 
 
 def check_volumes(source: Object, wanted: Wanted, users: Sequence[Object], view: View) -> None:

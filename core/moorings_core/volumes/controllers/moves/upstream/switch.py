@@ -47,7 +47,7 @@ class Recreating(Switch):
         return annotation_of(claim, FIRST_UID) or uid_of(claim)
 
     def check(self, claim: Object, source: Object, wanted: Wanted, users: Sequence[Object], view: View) -> None:
-        preflight.check_claim(claim, users)
+        preflight.check_claim(claim, users, view)
         preflight.check_volumes(source, wanted, users, view)
 
     def prepare(self, state: MoveState) -> Result | None:
@@ -69,7 +69,7 @@ class Recreating(Switch):
         assert state.claim is not None
         if phase_of(state.move) == COPYING:
             try:
-                preflight.check_claim(state.claim, state.users)
+                preflight.check_claim(state.claim, state.users, state.view)
             except Refused as refusal:
                 return f"waits: {refusal}"
             if any(map(templates.has_record, state.view.within(VOLUME_MOVES, state.namespace))):
