@@ -133,6 +133,18 @@ def moves(
     _run(kubeconfig, lambda client: until_stopped(serve(client, switch, status_address)))
 
 
+@command.command("moves-ended")
+@KUBECONFIG
+def moves_ended(kubeconfig: Path | None) -> None:
+    """Fail while a VolumeMove needs the controller, which must not be uninstalled then.
+
+    Example: moorings chart moves-ended
+    """
+    from moorings_core.processes.standalone.moves import require_idle
+
+    _run(kubeconfig, require_idle)
+
+
 @command.command()
 @KUBECONFIG
 @click.option("--metadata", required=True, callback=_json_object, metavar="JSON", help="the metadata of this pod, which name its move")

@@ -56,7 +56,9 @@ spec:
               phase: {type: string, maxLength: 1024}
               message: {type: string, maxLength: 1024}
               claimUID: {type: string, maxLength: 1024}
+              successorUID: {type: string, maxLength: 1024}
               session: {type: string, maxLength: 1024}
+              templateError: {type: string, maxLength: 1024}
               attempt: {type: integer, format: int64}
               readyPods: {type: integer, format: int64}
               stoppedAttempt: {type: integer, format: int64}
@@ -76,6 +78,7 @@ spec:
               claim: {type: object, x-kubernetes-preserve-unknown-fields: true, description: 'The claim, while it is being created again.'}
               statefulSet: {type: object, x-kubernetes-preserve-unknown-fields: true, description: 'The claim''s StatefulSet, while it is being
                   created again.'}
+              deletesStatefulSet: {type: boolean, description: 'From here on, a missing StatefulSet is the move''s own doing.'}
               source:
                 type: object
                 properties:
@@ -135,6 +138,7 @@ spec:
                   session: {type: string, maxLength: 1024}
                   authority: {type: string, maxLength: 1024}
                   port: {type: integer, format: int64}
+                  foundFiles: {type: integer, format: int64}
                 description: Written by the agent of the target's node.
         required: [spec]
     additionalPrinterColumns:

@@ -99,6 +99,29 @@ spec:
         {{- include "moorings.unprivileged" . | nindent 8 }}
         volumeMounts: {{ $moves.extraVolumeMounts | default list | toJson }}
       volumes: {{ $moves.extraVolumes | default list | toJson }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  {{- include "moorings.metadata" (list . "moves-ended") | nindent 2 }}
+  annotations:
+    helm.sh/hook: pre-delete
+    helm.sh/hook-weight: "-1" # before the nodes clean up
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  backoffLimit: 0
+  ttlSecondsAfterFinished: 3600
+  template:
+    spec:
+      {{- include "moorings.controllerPodSpec" $component | nindent 6 }}
+      {{- if not $moves.tolerations }}
+      - {key: node.kubernetes.io/unschedulable, operator: Exists, effect: NoSchedule} # all nodes may be drained
+      {{- end }}
+      restartPolicy: Never
+      containers:
+      - {{ include "moorings.container" $component | indent 8 | trim }}
+        {{- include "moorings.unprivileged" . | nindent 8 }}
+        args: [chart, moves-ended]
 {{- else if and .Release.IsUpgrade (.Capabilities.APIVersions.Has "storage.moorings.dev/v1alpha1/VolumeMove") }}
 {{- if lookup "apps/v1" "Deployment" .Release.Namespace "moorings-moves" }}
 {{- range (lookup "storage.moorings.dev/v1alpha1" "VolumeMove" "" "").items }}

@@ -1,5 +1,6 @@
 """States of moves, set up in a real API in memory and reconciled step by step."""
 
+import json
 from dataclasses import replace
 from datetime import UTC, datetime
 
@@ -10,7 +11,8 @@ from moorings_core.kubernetes.api.bootstrap import create_missing
 from moorings_core.kubernetes.api.local_client import LocalClient
 from moorings_core.kubernetes.api.requests.context import User
 from moorings_core.kubernetes.controllers.controller_ref import reference_to
-from moorings_core.ports.errors import NotFound
+from moorings_core.kubernetes.controllers.framework import TrialCreate
+from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Key
 from moorings_core.volumes import volume_moves as marks
 from moorings_core.volumes.api import volume_move_crd
@@ -38,7 +40,7 @@ class Scene:
     def __init__(self, api):
         self.api = api
         self.client = api.client
-        self._controller_client = LocalClient(api.core, User("system:kube-controller-manager", ("system:authenticated",)))
+        self.controller_client = LocalClient(api.core, User("system:kube-controller-manager", ("system:authenticated",)))
 
     async def create(self):
         await self.api.create(*(made for _, made in volume_move_crd.objects()), storage_class("slow"), storage_class("fast"))
@@ -59,7 +61,7 @@ class Scene:
         if move:
             metadata |= {"labels": {volume_marks.MOVE: move["metadata"]["uid"]}, "ownerReferences": [reference_to(move)]}
         wanted = claim(name, namespace, storage_class="slow", volume=f"{namespace}-{name}", metadata=metadata)
-        made = await self._controller_client.create(PERSISTENT_VOLUME_CLAIMS, wanted)
+        made = await self.controller_client.create(PERSISTENT_VOLUME_CLAIMS, wanted)
         await self.api.create(volume(f"{namespace}-{name}", storage_class="slow", claim=made, **spec))
         status = {"status": {"phase": "Bound", "capacity": {"storage": "1Gi"}}}
         return await self.client.patch(PERSISTENT_VOLUME_CLAIMS, name, namespace, status, subresource="status")
@@ -111,15 +113,21 @@ class Scene:
     async def _step(self, controller, key):
         view = await read_view(self.client)
         result = controller.reconcile(key, view, datetime.now(UTC))
-        if result.reads:
-            answers = {read: await self._answer(read) for read in result.reads}
+        answers = {}
+        while result.reads:
+            answers |= {read: await self._answer(read) for read in result.reads}
             result = controller.reconcile(key, replace(view, answers=answers), datetime.now(UTC))
-        return await self._controller_client.commit([intent.write for intent in result.intents])
+        return await self.controller_client.commit([intent.write for intent in result.intents])
 
     async def _answer(self, read):
+        if isinstance(read, TrialCreate):
+            try:
+                return await self.controller_client.try_create(read.resource, json.loads(read.body))
+            except ApiError as error:
+                return error
         if not read.name:
-            return await self._controller_client.list(read.resource, read.namespace)
+            return await self.controller_client.list(read.resource, read.namespace)
         try:
-            return await self._controller_client.get(read.resource, read.name, read.namespace)
+            return await self.controller_client.get(read.resource, read.name, read.namespace)
         except NotFound as error:
             return error

@@ -128,3 +128,17 @@ async def test_a_foreign_claim_is_never_taken_or_deleted_and_a_cancelled_move_ke
     kept = await world.get(PERSISTENT_VOLUMES, "old")
     assert (is_former(kept), kept["spec"]["persistentVolumeReclaimPolicy"]) == (True, "Retain")
     assert "volumeName" not in (await world.get(PERSISTENT_VOLUME_CLAIMS, "data"))["spec"]
+
+
+@pytest.mark.slow
+async def test_a_successor_that_is_deleted_gets_the_new_volume_again(world):
+    await run_until_decided(world)
+    world.fights = False
+    target = (await world.status())["target"]["volume"]
+    while (await world.get(PERSISTENT_VOLUMES, target))["spec"]["claimRef"]["uid"] != (await world.status()).get("successorUID"):
+        async with world.running(1) as ended:
+            await ended.wait()
+    await world.client.patch(PERSISTENT_VOLUME_CLAIMS, "data", "default", {"metadata": {"finalizers": None}})
+    await world.client.delete(PERSISTENT_VOLUME_CLAIMS, "data", "default")
+    async with world.running():
+        assert await settled(world) == (target, ["old"])

@@ -47,7 +47,7 @@ class MovingCluster(Cluster):
 
     def scale_controller(self, replicas):
         self.kubectl("scale", "deployment/moorings-moves", "-n", "moorings", f"--replicas={replicas}")
-        self.wait_for("the controller", lambda: len(self.get("pods", "-n", "moorings")["items"]) == replicas, 120)
+        self.wait_for("the controller", lambda: len(self.get("pods", "-n", "moorings", "-l", "!job-name")["items"]) == replicas, 120)
 
     def leftovers(self, namespace):
         """Return what moves have created and not removed."""

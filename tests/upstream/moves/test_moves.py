@@ -147,7 +147,7 @@ def test_a_class_is_swapped_and_stateful_sets_follow(lab, namespace):
 
 def test_a_raw_block_volume_moves(lab, namespace):
     claim = writers.claim("disk", volumeMode="Block", storageClassName="image")
-    manifest = writers.deployment(namespace, "disk", terminationGracePeriodSeconds=0)
+    manifest = writers.deployment(namespace, "disk", terminationGracePeriodSeconds=1)
     device = {"command": ["sleep", "1d"], "volumeMounts": [], "volumeDevices": [{"name": "data", "devicePath": "/disk"}]}
     manifest["spec"]["template"]["spec"]["containers"][0] |= device
     lab.apply(f"{json.dumps(claim)}\n---\n{json.dumps(manifest)}", namespace)
@@ -179,7 +179,43 @@ def test_what_is_not_safe_is_refused(lab, namespace):
     lab.apply(json.dumps({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "alone"}, "spec": pod["spec"]}), namespace)
     lab.wait_ready("alone", namespace=namespace)
     assert "pod alone has no owner that would replace it" in refusal()
+    lab.delete("pod", "alone", namespace=namespace)
     assert len(writer.outside("starts")) == 1
+    lab.apply(json.dumps(writers.deployment(namespace, "app", terminationGracePeriodSeconds=0)), namespace)
+    lab.kubectl("rollout", "status", "deployment/app", "-n", namespace)
+    assert "terminationGracePeriodSeconds of 0" in refusal()
+
+
+def test_a_directory_that_has_files_is_neither_overwritten_nor_deleted(lab, namespace):
+    def move_to(name, pattern):
+        storage_class = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": name}}
+        storage_class |= {field: lab.get("storageclass", "local-path")[field] for field in ("provisioner", "volumeBindingMode")}
+        lab.apply(json.dumps(storage_class | {"parameters": {"pathPattern": pattern, "allowUnsafePathPattern": "true"}}))
+        return lab.command("volume", "move", "app", "-n", namespace, "--class", name, check=False).stderr
+
+    writer = app(lab, namespace)
+    directory = lab.volume_of("app", namespace)["spec"]["hostPath"]["path"].rpartition("/")[2]
+    assert "could be another one's directory" in move_to("fixed", directory)
+    assert "has files already" in move_to("disguised", f"{{{{ if .PVName }}}}{directory}{{{{ end }}}}")
+    [left] = [volume for volume in lab.get("pv")["items"] if volume["spec"]["storageClassName"] == "disguised"]
+    assert left["spec"]["persistentVolumeReclaimPolicy"] == "Retain"
+    writer.require_all_data()
+    lab.delete("pv", left["metadata"]["name"])
+
+
+def test_a_replica_is_not_deleted_while_its_stateful_set_would_not_replace_it(lab, namespace):
+    manifest = writers.stateful_set(namespace, "db", replicas=2)
+    probe = {"exec": {"command": ["test", "!", "-e", "/data/ill"]}, "periodSeconds": 1, "failureThreshold": 1}
+    manifest["spec"]["template"]["spec"]["containers"][0]["readinessProbe"] = probe
+    lab.apply(json.dumps(manifest), namespace)
+    lab.kubectl("rollout", "status", "statefulset/db", "-n", namespace)
+    lab.exec("db-0", "touch", "/data/ill", namespace=namespace)
+    lab.kubectl("wait", "pod/db-0", "-n", namespace, "--for=condition=Ready=false")
+    lab.command("volume", "move", "data-db-1", "-n", namespace, "--class", "image", "--no-wait")
+    lab.wait_for("its reason", lambda: "waits for pod db-0 to be Ready" in lab.command("volume", "moves", "-n", namespace).stdout, 120)
+    assert "moves-ended" in lab.helm("uninstall", "moorings", "-n", "moorings", check=False).stderr
+    lab.exec("db-0", "rm", "/data/ill", namespace=namespace)
+    lab.kubectl("wait", "volumemoves", "--all", "-n", namespace, "--for=jsonpath={.status.phase}=Completed", "--timeout=80s")
 
 
 def test_a_mover_is_admitted_by_baseline_and_may_only_report(lab, namespace):

@@ -10,11 +10,16 @@ from moorings_core.base.supervise import run_all, supervise
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.leader_election import LeaderElector
+from moorings_core.client.paging import all_of
 from moorings_core.client.resources import VOLUME_ATTRIBUTES_CLASSES, VOLUME_MOVES
 from moorings_core.kubernetes.controllers.framework import Cache, ControllerLoop
 from moorings_core.ports.client import Client
+from moorings_core.ports.losses import enumeration
+from moorings_core.ports.objects import finalizers_of, key_of
 from moorings_core.volumes.controllers.moves.controller import VolumeMoveController
 from moorings_core.volumes.controllers.moves.former_volumes import FormerVolumeController
+from moorings_core.volumes.controllers.moves.preflight import Refused
+from moorings_core.volumes.controllers.moves.start import FINALIZER
 from moorings_core.volumes.controllers.moves.switch import Switch
 
 from .status import Status
@@ -29,6 +34,12 @@ async def serve(client: Client, switch: Switch, address: str) -> None:
     lead = partial(supervise, "moves", partial(run_controllers, client, switch))
     async with Status().serving(address):
         await run_all({"election": partial(election.run, lead)})
+
+
+async def require_idle(client: Client) -> None:
+    """Raise Refused while a move needs its controller: it may have stopped pods, or deleted their claim. Raises ApiError."""
+    if running := [str(key_of(move)) for move in await all_of(client, VOLUME_MOVES) if FINALIZER in finalizers_of(move)]:
+        raise Refused(f"these VolumeMoves have not ended: {enumeration(running)}; wait for them, or run `moorings volume cancel`")
 
 
 async def run_controllers(client: Client, switch: Switch) -> None:

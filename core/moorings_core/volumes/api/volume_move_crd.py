@@ -58,16 +58,17 @@ def _status() -> Object:
         "sockets": _list(TEXT, 21),
         "contents": structure(dict.fromkeys(("data", "padding", "inodes", "directories", "names"), INTEGER)),
     }
-    receiver = {**dict.fromkeys(("address", "error", "session", "authority"), TEXT), "port": INTEGER}
+    receiver = {**dict.fromkeys(("address", "error", "session", "authority"), TEXT), "port": INTEGER, "foundFiles": INTEGER}
     return structure(
         {
-            **dict.fromkeys(("phase", "message", "claimUID", "session"), TEXT),
+            **dict.fromkeys(("phase", "message", "claimUID", "successorUID", "session", "templateError"), TEXT),
             **dict.fromkeys(("attempt", "readyPods", "stoppedAttempt", "templateAttempts"), INTEGER),
             **dict.fromkeys(("startTime", "switchTime", "completionTime"), TIME),
             "workloads": _list(TEXT, 1000),
             "heldPods": about(_list(TEXT, 1000), "The uids of the pods that may have mounted the old volume when it was held."),
             "claim": about(RECORD, "The claim, while it is being created again."),
             "statefulSet": about(RECORD, "The claim's StatefulSet, while it is being created again."),
+            "deletesStatefulSet": about(BOOLEAN, "From here on, a missing StatefulSet is the move's own doing."),
             "source": side,
             "target": side,
             "snapshot": structure({"volume": TEXT, "unused": TEXT}),

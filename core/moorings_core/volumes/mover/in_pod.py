@@ -4,6 +4,7 @@ Two movers have no certificates of the cluster. Each makes its own CA for a sess
 """
 
 import asyncio
+import os
 from contextlib import suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -12,7 +13,7 @@ from moorings_core.base.pki.authority import Authority
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError, reason_of
 from moorings_core.ports.objects import Object, name_of
-from moorings_core.volumes.copier.errors import CopyFailed
+from moorings_core.volumes.copier.errors import CopyFailed, CopyInterrupted
 from moorings_core.volumes.volume_moves import MOVER_PATHS
 
 from .copier import copier
@@ -54,7 +55,12 @@ class PodSender(Session):
 
     async def _stop_pods(self) -> None:
         await self._say(stopAttempt=self._final_attempt)
-        await self._move.until(lambda: self._move.status.get("stoppedAttempt") == self._final_attempt or not self._is_final())
+        await self._move.until(lambda: self._have_stopped() or not self._is_final())
+        if not self._have_stopped():
+            raise CopyInterrupted("the hold has ended before the pods did")
+
+    def _have_stopped(self) -> bool:
+        return self._move.status.get("stoppedAttempt") == self._final_attempt
 
 
 async def run(client: Client, pod: Object, address: str) -> None:
@@ -66,6 +72,8 @@ async def run(client: Client, pod: Object, address: str) -> None:
             await move.until(lambda: name_of(pod) in (move.side("source").get("pod"), move.side("target").get("pod")))
             if move.spec.get("dryRun"):
                 await _measure(move, name_of(pod))
+            elif move.side("target")["pod"] == name_of(pod) and await _is_occupied(move, name_of(pod)):
+                return
             elif move.side("source")["pod"] == name_of(pod):
                 await PodSender(move, Identity("source", Path(directory))).run()
             else:
@@ -82,6 +90,15 @@ async def _measure(move: WatchedMove, pod: str) -> None:
         await move.write("sender", {"error": reason_of(error)[:1024], "failed": True}, own)
 
 
+async def _is_occupied(move: WatchedMove, pod: str) -> bool:
+    """Whether a volume that should be new had files before the first copy. Storage systems add some, with a leading dot."""
+    path = Path(MOVER_PATHS["target"])
+    if "foundFiles" not in move.side("receiver") and move.status["attempt"] == 1 and not move.spec.get("volumeName") and path.is_dir():
+        names = [name for name in await asyncio.to_thread(os.listdir, path) if name != "lost+found" and not name.startswith(".")]
+        await move.write("receiver", {"foundFiles": len(names)}, ("/status/target/pod", pod))
+    return bool(move.side("receiver").get("foundFiles"))
+
+
 async def _receive(move: WatchedMove, pod: str, address: str, identity: Identity) -> None:
     own = ("/status/target/pod", pod)
     try:
@@ -90,12 +107,12 @@ async def _receive(move: WatchedMove, pod: str, address: str, identity: Identity
             sender = move.side("sender")
             order = {"receive": MOVER_PATHS["target"], "address": address} | identity.trusting("source", sender["authority"])
             async with copier(order) as receiver:
-                said = {"address": address, "port": (await receiver.answer())["port"]}
+                said = {"foundFiles": 0, "address": address, "port": (await receiver.answer())["port"]}
                 await move.write("receiver", said | {"session": sender["session"], "authority": identity.authority}, own)
                 await _until_next_session(move, sender["session"])
     except (MooringsError, OSError) as error:
         with suppress(MooringsError):
-            await move.write("receiver", {"error": reason_of(error)[:1024]}, own)
+            await move.write("receiver", {"foundFiles": 0, "error": reason_of(error)[:1024]}, own)
         raise
 
 

@@ -33,7 +33,8 @@ def obstacle(view: View, users: Sequence[Object]) -> str:
         is_current = status.get("observedGeneration", 0) >= budget["metadata"].get("generation", 0)
         if needed and (not is_current or status.get("disruptionsAllowed", 0) < needed):
             healthy = f"it needs {status.get('desiredHealthy', 0)} healthy pods and has {status.get('currentHealthy', 0)}"
-            return f"waits for PodDisruptionBudget {name_of(budget)}: {healthy}"
+            together = f", and {needed} have to stop together" if needed > 1 else ""
+            return f"waits for PodDisruptionBudget {name_of(budget)}: {healthy}{together}"
     return ""
 
 

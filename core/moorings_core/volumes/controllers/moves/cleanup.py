@@ -78,6 +78,19 @@ def start_expiry(state: MoveState) -> list[Intent]:
     return [patch(PERSISTENT_VOLUMES, source, {"metadata": {"annotations": {KEEP_UNTIL: until}}})]
 
 
+def is_occupied(state: MoveState) -> bool:
+    """Whether the new volume had files before the copy. They are not the move's to overwrite or delete."""
+    return bool(state.side("receiver").get("foundFiles"))
+
+
+def retain_occupied(state: MoveState) -> list[Intent]:
+    """Keep the files of such a volume from going with the move's claim."""
+    target = state.volume("target")
+    if target is None or not is_occupied(state) or target["spec"].get("persistentVolumeReclaimPolicy") == "Retain":
+        return []
+    return [patch(PERSISTENT_VOLUMES, target, {"spec": {"persistentVolumeReclaimPolicy": "Retain"}})]
+
+
 def awaits_binding(state: MoveState) -> bool:
     """Whether the claim keeps its old volume, which is still marked as Released: with the policy Delete it would be deleted."""
     source = state.volume("source")
@@ -91,7 +104,7 @@ def settle_undone(state: MoveState) -> list[Intent]:
     if source is not None and role_of(source) == OUTGOING:
         policy = {"persistentVolumeReclaimPolicy": annotation_of(source, POLICY)}
         intents.append(patch(PERSISTENT_VOLUMES, source, {"metadata": UNMARKED, "spec": policy}))
-    if target is None:
+    if target is None or is_occupied(state) or "successorUID" in state.status:  # pods may have written to it
         return intents
     if state.spec.get("volumeName"):
         named = {"name": state.spec["claimName"], "uid": state.status["claimUID"]}

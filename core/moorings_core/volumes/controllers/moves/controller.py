@@ -13,7 +13,7 @@ from moorings_core.kubernetes.controllers.controller_ref import controller_of
 from moorings_core.kubernetes.controllers.framework import LiveRead, Result, View, Watch, WorkKey
 from moorings_core.kubernetes.controllers.volumes.attachdetach import claim_keys
 from moorings_core.ports.errors import ApiError, NotFound
-from moorings_core.ports.objects import Object, Resource, finalizers_of, is_deleting, key_of, namespace_of, status_of
+from moorings_core.ports.objects import Object, Resource, finalizers_of, is_deleting, key_of, name_of, namespace_of, status_of
 from moorings_core.volumes import volume_moves as moves
 from moorings_core.volumes.controllers.future_pods import WORKLOADS
 from moorings_core.volumes.controllers.mover_objects import BY_CLAIM, BY_MOVE, made_by
@@ -88,6 +88,10 @@ def _advance(state: MoveState, phase: str, switch: Switch) -> Result:
     new = state.own_claim(NEW)
     if target is None or is_deleting(target) or (not state.spec.get("discardChanges") and (new is None or is_deleting(new))):
         return state.fail("the new volume or its claim was deleted")
+    if cleanup.is_occupied(state):
+        return state.fail(
+            f"the new volume {name_of(target)} has files already, so it may be another claim's directory: it is left as it is"
+        )
     if phase == moves.SWITCHING:
         return switch.switching(state, source, target)
     if why := state.side("sender").get("error") if state.side("sender").get("failed") else hold.outgrown(state, target):
@@ -112,7 +116,7 @@ def _resume(state: MoveState, switch: Switch) -> Result:
         return _finish(state, switch)
     lasting = [pod for pod in state.users if not must_end_first(pod)]  # a Job's pod says nothing of those that were held
     ready = sum(pods.is_ready(pod) and not is_deleting(pod) for pod in lasting)
-    is_expected = lasting or timestamps.since(state.status.get("switchTime"), state.now) < GONE_SECONDS
+    is_expected = lasting or timestamps.since(state.status.get("switchTime"), state.now) < GONE_SECONDS or switch.expects_pods(state)
     if ready < min(state.status.get("readyPods", 0), len(lasting) or 1) and (is_expected or _has_unscheduled_pod(state)):
         return state.wait(f"waits for its pods to be Ready; `moorings volume back -n {state.namespace} {state.spec['claimName']}` returns")
     if result := templates.record_stateful_set(state):
@@ -136,7 +140,7 @@ def _undo(state: MoveState, switch: Switch) -> Result:
         return state.do(intents)
     if phase_of(state.move) != moves.FAILED:
         return state.fail("the move was cancelled")
-    if intents := [*cleanup.drop_own(state), *budgets.give_back(state)]:
+    if intents := cleanup.retain_occupied(state) or [*cleanup.drop_own(state), *budgets.give_back(state)]:
         return state.do(intents)
     if waiting := _waiting_movers(state):
         return waiting

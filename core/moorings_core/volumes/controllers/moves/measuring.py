@@ -34,10 +34,8 @@ def measuring(state: MoveState, switch: Switch = IN_PLACE) -> Result:
         return _begin(state, switch)
     sender = state.side("sender")
     if not ("contents" in sender or sender.get("failed") or _is_claim_gone(state)):
-        if state.movers and state.status.get("message"):  # the API has admitted the pod after all
-            return _write(state, message="")
-        if state.movers:
-            return state.do(())
+        if state.movers:  # this also clears what the API has said before it admitted the pod
+            return _write(state, message=switch.obstacle(state))
         pod = switch.mover(state, mover_pod(metadata(state, POD), state.side("source")["node"], [state.spec["claimName"]]))
         return switch.prepare(state) or state.do([Intent(Create(PODS, pod), ignored_errors=(AlreadyExists,))])
     if state.movers:

@@ -4,9 +4,11 @@ Source: upstream's documentation of Server-Side Apply, "Field management": whoev
 update can write managedFields.
 """
 
-from moorings_core.kubernetes.controllers.framework import Intent
+import json
+
+from moorings_core.kubernetes.controllers.framework import Answer, Intent, TrialCreate
 from moorings_core.ports.client import Create, Delete, Patch
-from moorings_core.ports.errors import AlreadyExists, NotFound
+from moorings_core.ports.errors import AlreadyExists, ApiError, NotFound
 from moorings_core.ports.objects import Object, Resource, name_of, namespace_of, resource_version_of, uid_of
 
 COPIED = ("name", "namespace", "labels", "annotations", "ownerReferences")
@@ -23,6 +25,17 @@ def manifest_of(resource: Resource, record: Object) -> Object:
     """Return a record as an object to create."""
     metadata = {field: value for field, value in record["metadata"].items() if field in COPIED}
     return {"apiVersion": resource.api_version, "kind": resource.kind, "metadata": metadata, "spec": record["spec"]}
+
+
+def trial(resource: Resource, manifest: Object) -> TrialCreate:
+    """Return the dry run of a successor's creation."""
+    return TrialCreate(resource, json.dumps(manifest, sort_keys=True))
+
+
+def refusal(answer: Answer) -> str:
+    """Return why a `trial` has failed, or "". A quota also counts the present object, which is gone before its successor is created."""
+    is_refused = isinstance(answer, ApiError) and not isinstance(answer, AlreadyExists) and "exceeded quota" not in str(answer)
+    return str(answer) if is_refused else ""
 
 
 def delete(resource: Resource, obj: Object) -> Intent:

@@ -88,6 +88,7 @@ class MoveState:
         is_of_move = (holder.get("namespace"), holder.get("name")) == (self.namespace, self.name_of(NEW))
         uids = (self.status.get("claimUID"), self.claim and uid_of(self.claim))
         is_of_claim = holder_of(volume) in uids or holder_of(volume).startswith(f"{self.uid}/")
+        is_of_claim |= holder_of(volume) == self.status.get("successorUID")
         return volume if (is_of_move or is_of_claim) and (side == "source" or role_of(volume) != FORGOTTEN) else None
 
     def name_of(self, part: str) -> str:

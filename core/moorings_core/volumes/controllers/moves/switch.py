@@ -61,6 +61,10 @@ class Switch:
         """Let pods start with the claim again."""
         return release(state)
 
+    def expects_pods(self, state: MoveState) -> bool:
+        """Whether an owner has yet to replace a pod that the move has deleted."""
+        return False
+
     def clean_up(self, state: MoveState) -> Result | None:
         """Delete what `prepare` has created."""
 

@@ -91,6 +91,8 @@ def has_record(move: Object) -> bool:
 
 def record_stateful_set(state: MoveState) -> Result | None:
     """Begin to change the template, if the move asks for that."""
+    if state.spec.get("updateTemplate") and any(map(has_record, state.view.within(VOLUME_MOVES, state.namespace))):
+        return state.do(())  # another move may have the same StatefulSet in hand
     present = _outdated(state)
     attempts = state.status.get("templateAttempts", 0)
     if present is None or obstacle(present) or attempts >= MAX_ATTEMPTS:
@@ -109,14 +111,14 @@ def replace_stateful_set(state: MoveState) -> Result | None:
     if present is None:
         return Result(reads=[question])
     if isinstance(present, NotFound):
-        return _create(state, record)
+        return _create(state, record) if state.status.get("deletesStatefulSet") else _drop_record(state)
     if not isinstance(present, dict):
         return state.wait(f"waits to read StatefulSet {name_of(record)}: {present}")
     if uid_of(present) == uid_of(record):
         return _delete(state, present)
     if annotation_of(present, RECREATED_BY) == state.uid:
         return state.do([records.restore_managers(STATEFUL_SETS, present, record, RECREATED_BY)])
-    return state.update(statefulSet=None)
+    return _drop_record(state)
 
 
 def remark(state: MoveState) -> str:
@@ -124,7 +126,8 @@ def remark(state: MoveState) -> str:
     present = _outdated(state)
     if present is None:
         return ""
-    return f"; StatefulSet {name_of(present)} keeps its claim template: {obstacle(present) or 'another program restores it'}"
+    why = obstacle(present) or state.status.get("templateError") or "another program restores it"
+    return f"; StatefulSet {name_of(present)} keeps its claim template: {why}"
 
 
 def ending_namespace(state: MoveState) -> Result | bool:
@@ -136,24 +139,40 @@ def ending_namespace(state: MoveState) -> Result | bool:
     return Result(reads=[question]) if namespace is None else isinstance(namespace, dict) and is_deleting(namespace)
 
 
-def _create(state: MoveState, record: Object) -> Result:
-    if is_ending := ending_namespace(state):
-        return is_ending if isinstance(is_ending, Result) else state.update(statefulSet=None)
+def _drop_record(state: MoveState, **more: object) -> Result:
+    return state.update(statefulSet=None, deletesStatefulSet=None, **more)
+
+
+def _successor(state: MoveState, record: Object) -> Object:
     manifest = records.manifest_of(STATEFUL_SETS, record)
     manifest["metadata"]["annotations"] = {**annotations_of(record), RECREATED_BY: state.uid}
-    return state.do([records.create(STATEFUL_SETS, manifest)])
+    return manifest
+
+
+def _create(state: MoveState, record: Object) -> Result:
+    if is_ending := ending_namespace(state):
+        return is_ending if isinstance(is_ending, Result) else _drop_record(state)
+    return state.do([records.create(STATEFUL_SETS, _successor(state, record))])
 
 
 def _delete(state: MoveState, present: Object) -> Result:
-    if is_deleting(present):
+    is_decided = state.status.get("deletesStatefulSet")
+    if is_deleting(present) and is_decided:
         return state.do(())
     if is_deleting(state.move) or obstacle(present):
-        return state.update(statefulSet=None)
+        return _drop_record(state)
     if state.side(RECORD) != (wanted := _wanted(state, present)):
-        return state.update(statefulSet=wanted)
+        return state.update(statefulSet=wanted, deletesStatefulSet=None)
+    if is_decided:
+        return state.do([records.delete(STATEFUL_SETS, present)])
     if any(_may_create_claim(move, state) for move in state.view.within(VOLUME_MOVES, state.namespace)):
         return state.do(())
-    return state.do([records.delete(STATEFUL_SETS, present)])
+    trial = records.trial(STATEFUL_SETS, _successor(state, wanted))
+    if trial not in state.view.answers:
+        return Result(reads=[trial])
+    if refusal := records.refusal(state.view.answers[trial]):
+        return _drop_record(state, templateAttempts=MAX_ATTEMPTS, templateError=f"the API would not accept it again: {refusal}"[:900])
+    return state.update(deletesStatefulSet=True)
 
 
 def _may_create_claim(move: Object, state: MoveState) -> bool:

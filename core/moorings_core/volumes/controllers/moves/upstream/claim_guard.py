@@ -4,13 +4,12 @@ Without it a StatefulSet, an operator or a GitOps controller could fill the gap 
 delay, so dry runs show when it is in force. Source: upstream's "Validating Admission Policy".
 """
 
-import json
-
 from moorings_core.base.component_helpers.volume_marks import MOVE
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, VALIDATING_ADMISSION_POLICIES, VALIDATING_ADMISSION_POLICY_BINDINGS
-from moorings_core.kubernetes.controllers.framework import Result, TrialCreate
-from moorings_core.ports.errors import AlreadyExists, ApiError
+from moorings_core.kubernetes.controllers.framework import Result
+from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object, Resource, annotations_of, name_of
+from moorings_core.volumes.controllers.moves import records
 from moorings_core.volumes.controllers.moves.state import MoveState
 from moorings_core.volumes.volume_moves import RECREATED_BY
 
@@ -52,13 +51,12 @@ def verify(state: MoveState, successor: Object) -> Result | None:
     """Wait until the API refuses the claim of another program, and would admit the move's own."""
     annotations = {name: value for name, value in annotations_of(successor).items() if name != RECREATED_BY}
     foreign = successor | {"metadata": successor["metadata"] | {"annotations": annotations}}
-    trials = [TrialCreate(PERSISTENT_VOLUME_CLAIMS, json.dumps(claim, sort_keys=True)) for claim in (foreign, successor)]
+    trials = [records.trial(PERSISTENT_VOLUME_CLAIMS, claim) for claim in (foreign, successor)]
     of_foreign, of_own = (state.view.answers.get(trial) for trial in trials)
     if of_foreign is None or of_own is None:
         return Result(reads=trials)
-    # A quota counts the present claims, too. They are gone before their successor is created.
-    if isinstance(of_own, ApiError) and not isinstance(of_own, AlreadyExists) and "exceeded quota" not in str(of_own):
-        return state.wait(f"waits for the API to accept the claim with its new volume: {of_own}")
+    if refusal := records.refusal(of_own):
+        return state.wait(f"waits for the API to accept the claim with its new volume: {refusal}")
     if isinstance(of_foreign, ApiError) and _name(state) in str(of_foreign):
         return None
     return Result(state.wait(f"waits for the admission policy {_name(state)} to take effect").intents, requeue_after=LOOK_SECONDS)

@@ -6,14 +6,17 @@ The Pod Security level `baseline` admits them. Source: upstream's "Pod Security 
 import json
 from dataclasses import dataclass
 
+from moorings_core.base.component_helpers.volume_marks import MOVE
 from moorings_core.client.resources import ROLE_BINDINGS, ROLES, SERVICE_ACCOUNTS, VOLUME_MOVES
-from moorings_core.kubernetes.controllers import pods
-from moorings_core.ports.objects import Object, Resource, is_deleting, name_of, status_of
+from moorings_core.kubernetes.controllers import pods, timestamps
+from moorings_core.ports.objects import Object, Resource, condition_of, is_deleting, name_of, status_of
 from moorings_core.volumes.controllers.moves.objects import metadata
+from moorings_core.volumes.controllers.moves.preflight import kubectl
 from moorings_core.volumes.controllers.moves.state import MoveState
 from moorings_core.volumes.volume_moves import MOVER_PATHS
 
 ACCOUNT = "mover"
+REPORT_SECONDS = 20.0
 CAPABILITIES = ["CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID", "MKNOD", "SETFCAP"]
 """To read every file, and to give its copy the same owner, mode and attributes"""
 WITHOUT_SIDECARS = {"sidecar.istio.io/inject": "false", "linkerd.io/inject": "disabled"}
@@ -77,15 +80,21 @@ def not_running(state: MoveState) -> str:
     for name in sorted({state.side(side)["pod"] for side in ("source", "target")}):
         pod = present.get(name)
         if pod is None or is_deleting(pod) or not pods.is_ready(pod):
-            return f"waits for the mover to run{_reason(pod)}: `kubectl -n {state.namespace} describe pod {name}`"
-    return ""
+            return f"waits for the mover to run: `kubectl -n {state.namespace} describe pod {name}`"
+    return "" if state.side("sender") else "waits for the mover to report"
 
 
-def _reason(pod: Object | None) -> str:
-    for container in status_of(pod or {}).get("containerStatuses") or ():
-        for detail in (container.get("state") or {}).values():
-            if detail.get("reason") not in (None, "ContainerCreating"):
-                return f" ({detail['reason']})"
+def trouble(state: MoveState) -> str:
+    """Return why a mover makes no progress, as far as its pod shows that, or ""."""
+    for pod in state.movers:
+        for container in status_of(pod).get("containerStatuses") or ():
+            reason = ((container.get("state") or {}).get("waiting") or {}).get("reason")
+            if reason not in (None, "ContainerCreating"):
+                return f"the mover does not start ({reason}): `{kubectl('describe pod', pod)}`"
+        ready_since = (condition_of(pod, "Ready") or {}).get("lastTransitionTime")
+        if pods.is_ready(pod) and not state.side("sender") and timestamps.since(ready_since, state.now) > REPORT_SECONDS:
+            advice = f"a NetworkPolicy has to let pods with the label {MOVE} reach it"
+            return f"the mover runs, but has not reached the API server: {advice}; see `{kubectl('logs', pod)}`"
     return ""
 
 

@@ -1,5 +1,6 @@
 """What can't be moved safely by creating the claim again."""
 
+import re
 from collections.abc import Sequence
 
 from moorings_core.base.component_helpers.pod_references import claims
@@ -12,6 +13,9 @@ from moorings_core.ports.objects import Object, finalizers_of, name_of, namespac
 from moorings_core.volumes.controllers.moves.preflight import Refused, Wanted, kubectl
 
 PROTECTION = "kubernetes.io/pvc-protection"
+DIRECTORY_PARAMETERS = ("pathpattern", "subdir")
+OWN_NAME = re.compile(r"\.PVName\b|\.PVC\.name\b|\bpvc?\.metadata\.name\b", re.IGNORECASE)
+"""Source: the READMEs of local-path-provisioner and nfs-subdir-external-provisioner; the driver parameters of csi-driver-nfs"""
 
 
 def check_claim(claim: Object, users: Sequence[Object], view: View) -> None:
@@ -24,6 +28,11 @@ def check_claim(claim: Object, users: Sequence[Object], view: View) -> None:
     for pod in users:
         if controller_of(pod) is None:
             raise Refused(f"pod {name_of(pod)} has no owner that would replace it after the switch: `{kubectl('delete pod', pod)}` first")
+        if pod["spec"].get("terminationGracePeriodSeconds") == 0:
+            raise Refused(
+                f"pod {name_of(pod)} has a terminationGracePeriodSeconds of 0, so the API forgets it while it may still write: "
+                "give its workload at least 1, or scale it to 0 first"
+            )
     _check_operator(claim, view)
 
 
@@ -46,7 +55,15 @@ def check_volumes(source: Object, wanted: Wanted, users: Sequence[Object], view:
     if users and "ReadWriteOncePod" in source["spec"]["accessModes"]:
         raise Refused(f"pod {name_of(users[0])} has the ReadWriteOncePod volume, so no mover can read it: scale its workload to 0 first")
     storage_class = wanted.storage_class
-    if storage_class is None or storage_class.get("volumeBindingMode") == "WaitForFirstConsumer":
+    if storage_class is None:
+        return
+    for parameter, pattern in (storage_class.get("parameters") or {}).items():
+        if parameter.lower() in DIRECTORY_PARAMETERS and not OWN_NAME.search(pattern):
+            raise Refused(
+                f"the {parameter} of class {name_of(storage_class)} has neither the volume's nor the claim's name, so the new volume "
+                "could be another one's directory: choose a class that gives each volume its own"
+            )
+    if storage_class.get("volumeBindingMode") == "WaitForFirstConsumer":
         return
     for volume in view.all(PERSISTENT_VOLUMES):
         if class_of(volume) == name_of(storage_class) and not volume["spec"].get("claimRef"):

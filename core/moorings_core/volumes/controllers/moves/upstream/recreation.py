@@ -61,7 +61,8 @@ def recreate(state: MoveState) -> Result:
     if state.own_claim(NEW) is not None:
         return _delete_claims(state, None)
     if present is None:
-        return _create(state, target or _usable(state, "source"))
+        has_run = "successorUID" in state.status  # pods may have written to the new volume, so the old one is stale
+        return _create(state, target or (None if has_run else _usable(state, "source")))
     if state.claim is None or present["spec"].get("volumeName") not in (state.side("source")["volume"], state.side("target")["volume"]):
         advice = f"`{kubectl('delete pvc', present)}` lets the move continue"
         return _give_up(state) if is_deleting(state.move) else state.wait(f"another program has created the claim: {advice}")
@@ -114,19 +115,30 @@ def _bind(state: MoveState, claim: Object, target: Object | None) -> Result:
     if has_target and target is None:
         return _give_up(state)
     if has_target and target is not None and holder_of(target) != uid_of(claim):
-        return state.do([patch(PERSISTENT_VOLUMES, target, {"spec": {"claimRef": reference(claim)}})])
+        return _hand_over(state, claim, target)
     if annotation_of(claim, RECREATED_BY):
         return state.do([records.restore_managers(PERSISTENT_VOLUME_CLAIMS, claim, state.side(RECORD), RECREATED_BY)])
     return state.update(claim=None) if has_target else _fail(state, "the new volume was deleted")
 
 
+def _hand_over(state: MoveState, claim: Object, target: Object) -> Result:
+    """The volume only ever names a uid that the move knows, also if successors are deleted."""
+    noted = state.status.get("successorUID")
+    if noted == uid_of(claim):
+        return state.do([patch(PERSISTENT_VOLUMES, target, {"spec": {"claimRef": reference(claim)}})])
+    if holder_of(target) == noted:
+        return state.do([patch(PERSISTENT_VOLUMES, target, {"spec": {"claimRef": {"uid": state.status["claimUID"]}}})])
+    return state.update(successorUID=uid_of(claim))
+
+
 def _give_up(state: MoveState) -> Result:
-    """No pod has written since the hold, so the old volume is complete. It is kept, whatever its own policy says."""
+    """The old volume is kept whatever its own policy says, and so is a new one that pods may have written to."""
     source = state.volume("source")
     if source is not None and role_of(source) == OUTGOING:
         former = {"metadata": cleanup.kept(state), "spec": {"claimRef": {"uid": state.status["claimUID"]}}}
         return state.do([patch(PERSISTENT_VOLUMES, source, former)])
-    return _fail(state, f"the claim could not be created again; its data is kept in the volume {state.side('source')['volume']}")
+    kept = [state.side("source")["volume"], *([state.side("target")["volume"]] if "successorUID" in state.status else [])]
+    return _fail(state, f"the claim could not be created again; its data is retained in {' and '.join(kept)}")
 
 
 def _fail(state: MoveState, why: str) -> Result:

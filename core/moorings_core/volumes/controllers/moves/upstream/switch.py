@@ -30,7 +30,7 @@ from moorings_core.volumes.controllers.moves.state import MoveState, holder_of, 
 from moorings_core.volumes.controllers.moves.switch import Switch, has_switched, reference, retained
 from moorings_core.volumes.volume_moves import CLAIM_REQUEST, COPYING, FIRST_UID, phase_of
 
-from . import claim_guard, movers, preflight, recreation
+from . import claim_guard, movers, owners, preflight, recreation
 
 LOST = "Lost"
 
@@ -67,6 +67,8 @@ class Recreating(Switch):
 
     def obstacle(self, state: MoveState) -> str:
         assert state.claim is not None
+        if state.spec.get("dryRun"):
+            return movers.trouble(state)
         if phase_of(state.move) == COPYING:
             try:
                 preflight.check_claim(state.claim, state.users, state.view)
@@ -74,9 +76,11 @@ class Recreating(Switch):
                 return f"waits: {refusal}"
             if any(map(templates.has_record, state.view.within(VOLUME_MOVES, state.namespace))):
                 return "waits until another move has changed its StatefulSet"
+            if predecessor := owners.awaited_predecessor(state):
+                return f"waits for pod {predecessor} to be Ready: until then its StatefulSet would not replace {name_of(state.users[0])}"
             if state.spec.get("discardChanges") and not state.users:
                 return ""
-        return movers.not_running(state)
+        return movers.trouble(state) or movers.not_running(state)
 
     def hold(self, state: MoveState) -> list[Intent]:
         source = state.volume("source")
@@ -110,6 +114,8 @@ class Recreating(Switch):
         assert state.claim is not None
         if state.hold != state.token:
             return state.fail("the claimRef of the old volume was changed before the claim got the new one")
+        if state.status.get("heldPods") and state.status.get("stoppedAttempt") != state.status["attempt"]:
+            return state.fail("the mover has made its last round before the pods had ended")
         if role_of(target) != INCOMING or target["spec"].get("persistentVolumeReclaimPolicy") != "Retain":
             return state.do([patch(PERSISTENT_VOLUMES, target, retained(target, INCOMING, {}))])
         return state.update(claim=records.record_of(state.claim))
@@ -128,6 +134,9 @@ class Recreating(Switch):
         if claim is not None and holder_of(source) == uid_of(claim) and status_of(claim).get("phase") == LOST:
             return _show_phase(claim, "Bound")
         return []
+
+    def expects_pods(self, state: MoveState) -> bool:
+        return owners.want_pods(state)
 
     def clean_up(self, state: MoveState) -> Result | None:
         found = _read(state, _own_objects(state))
