@@ -31,6 +31,7 @@ bootstrap() {
 
 [ "$(id -u)" = 0 ] || { echo "image: run this as root, or use \`podman build .\`" >&2; exit 1; }
 mkdir -p "$folder"
+exec 9>"$folder/lock" && flock 9 # suites that run side by side build the same archive
 [ -n "${BASE:-}" ] || buildah inspect --type image "$base" >/dev/null 2>&1 || bootstrap
 [ ! -f "$certificates" ] || set -- --secret "id=ca,src=$certificates" "$@"
 [ -z "${TARGET:-}" ] || set -- --target "$TARGET" "$@"

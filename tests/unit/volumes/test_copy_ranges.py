@@ -1,11 +1,17 @@
 """Sets of ranges, and unchanged ranges of files, held against sets of single bytes."""
 
+from contextlib import closing
+
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from moorings_core.kernel.extents import Extent
 from moorings_core.volumes.copier.changed_blocks import unchanged_ranges
+from moorings_core.volumes.copier.errors import CopyFailed
 from moorings_core.volumes.copier.ranges import merged, pieces, without
+from moorings_core.volumes.copier.tree import Tree
+from moorings_core.volumes.copier.tree_copy import _require_unchanged
 
 RANGES = st.lists(st.tuples(st.integers(0, 40), st.integers(0, 40)), max_size=6).map(merged)
 EXTENTS = RANGES.flatmap(
@@ -39,3 +45,16 @@ def test_a_byte_is_unchanged_if_it_lies_where_it_lay_and_nothing_was_written_the
     old, new = places(before), places(now)
     expected = [number for number, place in sorted(old.items()) if new.get(number) == place and place[0] not in members(written)]
     assert members(unchanged_ranges(before, now, written)) == expected
+
+
+def test_a_directory_that_overlayfs_has_renumbered_is_no_sign_of_a_writer(tmp_path):
+    (tmp_path / "file").touch()
+    with closing(Tree(str(tmp_path))) as tree:
+        before = tree.scan()
+
+    def renumbered(path):
+        return before | {path: before[path]._replace(identity=before[path].identity._replace(inode=1))}
+
+    _require_unchanged(before, renumbered("."))
+    with pytest.raises(CopyFailed, match="another process writes"):
+        _require_unchanged(before, renumbered("./file"))

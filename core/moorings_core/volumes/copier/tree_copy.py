@@ -165,8 +165,14 @@ def _require_unchanged(before: Mapping[str, Entry], after: Mapping[str, Entry]) 
     for path in before.keys() ^ after.keys():
         raise _still_written(path)
     for path, entry in after.items():
-        if (entry.identity, entry.size, entry.ctime) != (before[path].identity, before[path].size, before[path].ctime):
+        if _marks_of(entry) != _marks_of(before[path]):
             raise _still_written(path)
+
+
+def _marks_of(entry: Entry) -> tuple[object, ...]:
+    """overlayfs numbers a directory anew whenever it has left the cache. Source: Linux, "Overlay Filesystem", Inode properties."""
+    is_directory = entry.identity.kind == stat.S_IFDIR
+    return stat.S_IFDIR if is_directory else entry.identity, entry.size, entry.ctime
 
 
 def _still_written(path: str) -> CopyFailed:

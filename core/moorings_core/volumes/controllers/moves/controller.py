@@ -222,7 +222,8 @@ def _of_pod(view: View, old: Object | None, new: Object | None) -> Iterable[Work
 
 def _of_volume(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     claim = (new or old or {})["spec"].get("claimRef") or {}
-    return _moves_of(view, {"metadata": {}}, [f"{claim.get('namespace')}/{claim.get('name')}"])
+    holder = view.get(PERSISTENT_VOLUME_CLAIMS, claim.get("name", ""), claim.get("namespace", ""))  # it may be a move's own
+    return _moves_of(view, holder or {"metadata": {}}, [f"{claim.get('namespace')}/{claim.get('name')}"])
 
 
 def _of_stateful_set(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
