@@ -27,10 +27,10 @@ NETWORK_CONTROL = 0xC0
 class HeartbeatSocket:
     """Sends and receives datagrams."""
 
-    def __init__(self, link: Link, netns: str | None, receive: Callable[[bytes], None], *, six: bool) -> None:
+    def __init__(self, link: Link, netns: str | None, receive: Callable[[bytes], None], *, six: bool, port: int = PORT) -> None:
         """six: by IPv6, on links whose nodes have no IPv4 address. Raises OSError."""
         self._receive, self._denied = receive, RepeatFilter(log.error)
-        self._to: tuple[str, int] | tuple[str, int, int, int] = (ALL_NODES, PORT, 0, link.index) if six else (ALL_HOSTS, PORT)
+        self._to: tuple[str, int] | tuple[str, int, int, int] = (ALL_NODES, port, 0, link.index) if six else (ALL_HOSTS, port)
         self._socket = call_in(netns, lambda: socket.socket(socket.AF_INET6 if six else socket.AF_INET, socket.SOCK_DGRAM))
         self._socket.setblocking(False)
         self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, link.name.encode())
@@ -54,7 +54,7 @@ class HeartbeatSocket:
             for datagram in datagrams:
                 self._socket.sendto(datagram, self._to)
         except PermissionError as error:
-            self._denied(f"a firewall blocks heartbeats from other nodes: allow UDP port {PORT}", error=str(error))
+            self._denied(f"a firewall blocks heartbeats from other nodes: allow UDP port {self._to[1]}", error=str(error))
         except OSError as error:
             log.warning("sending a heartbeat failed", error=str(error))
             return False

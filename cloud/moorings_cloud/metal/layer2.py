@@ -36,14 +36,16 @@ class Layer2:
         predecessor: Callable[[str, str], Sequence[str]] = lambda address, node: (),
         link: Link | None = None,
         left: Callable[[str], None] = lambda address: None,
+        port: int = PORT,
     ) -> None:
         """addresses: the node's own; taken: called with each address that this node begins to answer for; neighbours: returns some other
         nodes' addresses, which are asked when all are silent; predecessor(address, node): returns the addresses of the node that had an
         address; its name is "" where no heartbeat of it was heard. link: a secondary link, on which the node has `addresses`.
-        left: called with each address that this node stops answering for.
+        left: called with each address that this node stops answering for. port: that of the heartbeats.
         """
         self._secondary = link
         self._left = left
+        self._port = port
         self._node, self._addresses, self._taken, self._neighbours, self._netns = node, addresses, taken, neighbours, netns
         self._predecessor, self._handover = predecessor, Handover(addresses, netns)
         self._asked = self._heard = float("-inf")
@@ -108,7 +110,7 @@ class Layer2:
             opened.callback(self._handover.close)
             announcer = LinkAnnouncer(link, self._netns, self._rival)
             opened.callback(announcer.close)
-            beats = HeartbeatSocket(link, self._netns, self._hear, six=six)
+            beats = HeartbeatSocket(link, self._netns, self._hear, six=six, port=self._port)
             opened.callback(beats.close)
             opened.callback(lambda: self._leave(beats))
             announcer.start()
@@ -206,7 +208,7 @@ class Layer2:
                 continue
             other = mac.hex(":")
             log.warning(
-                f"another host announces a load balancer address; if it is a node, allow UDP port {PORT}", address=address, mac=other
+                f"another host announces a load balancer address; if it is a node, allow UDP port {self._port}", address=address, mac=other
             )
             if mac < own:
                 self.stand_back(address, 2 * EVERY)

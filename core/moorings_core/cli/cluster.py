@@ -27,13 +27,19 @@ from .options import TEXT_OUTPUT, Group
 
 @click.group(cls=Group)
 def command() -> None:
-    """Create, upgrade, back up, restore or delete a cluster, or show its status.
+    """Create, upgrade, reboot, back up, restore or delete a cluster, or show its status.
 
     Example: moorings cluster create -f metal.yaml
     """
 
 
-for verb in (cluster_lifecycle.create, cluster_lifecycle.upgrade, cluster_lifecycle.delete, cluster_lifecycle.bundle):
+for verb in (
+    cluster_lifecycle.create,
+    cluster_lifecycle.upgrade,
+    cluster_lifecycle.reboot,
+    cluster_lifecycle.delete,
+    cluster_lifecycle.bundle,
+):
     command.add_command(verb)
 for verb in (cluster_recovery.backup, cluster_recovery.backups, cluster_recovery.restore, cluster_report.command):
     command.add_command(verb)

@@ -1,4 +1,4 @@
-"""`moorings cluster create | upgrade | delete | bundle`. Their operations are imported on use, so that `--help` stays fast."""
+"""`moorings cluster create | upgrade | reboot | delete | bundle`. Operations are imported on use, so that `--help` stays fast."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ import sys
 import tempfile
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import click
 
@@ -105,6 +106,31 @@ def upgrade(
                 ClusterFile.load(file, is_in_use=True), Options(timeout, review.dry_run, bundles, check, check_image, waivers), review
             )
         )
+
+
+@click.command()
+@FILE
+@with_review
+@click.option("--host", "hosts", multiple=True, metavar="NAME", help="reboot only this host; repeatable")
+@click.option("--update-packages", is_flag=True, help="first upgrade each host's packages with apt")
+@click.option("--if-needed", is_flag=True, help="skip hosts that have neither /run/reboot-required nor a kernel installed since their boot")
+@CHECK
+@CHECK_IMAGE
+@TIMEOUT
+@with_waivers(Waiver.ALLOW_UNOWNED_PODS, Waiver.ALLOW_STRANDING, Waiver.IGNORE_BUDGETS, Waiver.SKIP_HEALTH_CHECK)
+def reboot(file: Path, waivers: frozenset[Waiver], review: Review, check: bool, check_image: str, timeout: int, **flags: Any) -> None:
+    """Drain and reboot a cluster's hosts, one at a time. It stops at the first host that does not return, and resumes there.
+
+    Example: moorings cluster reboot -f metal.yaml --update-packages --if-needed
+    """
+    from moorings_core.clusters.lifecycle import reboot as operation
+    from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
+    from moorings_core.clusters.lifecycle.session import Options
+
+    options = Options(timeout, review.dry_run, (), check, check_image, waivers)
+    request = operation.Request(flags["hosts"], flags["update_packages"], flags["if_needed"])
+    with ended_by_signals():
+        asyncio.run(operation.reboot(ClusterFile.load(file, is_in_use=True), options, request, review))
 
 
 @click.command()

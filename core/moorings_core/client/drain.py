@@ -64,16 +64,18 @@ async def drain(
     report: Callable[[str], None] | None = None,
     waivers: Collection[Waiver] = (),
     for_good: bool = True,
+    undone: str = "removed",
 ) -> list[str]:
     """Evict a node's pods, and wait until their workloads are healthy elsewhere; return what is lost.
 
     Raises DrainRefused: then pods may run there again. force: grants all waivers. for_good: the node does not come back.
     running: whether the node has power; pods of one that has not are gone already, and go from the API with their node.
+    undone: what a refusal says that the node was not.
     """
     waivers = frozenset(Waiver) if force else waivers
     placement = await read_placement(client, [node])
     losses = placement.losses([node], for_good=for_good)
-    eviction = _Eviction(client, node, losses, waivers, f"{node} was not removed")
+    eviction = _Eviction(client, node, losses, waivers, f"{node} was not {undone}")
     await eviction.accept_losses()
     lines = [f"lost: {loss}" for loss in losses]
     cordoned = await cordon(client, node)

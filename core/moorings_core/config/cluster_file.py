@@ -5,7 +5,9 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import asdict, replace
+from ipaddress import ip_address
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -415,6 +417,18 @@ def _certificate_name(cursor: Cursor) -> str:
         raise cursor.fail(str(error)) from None
 
 
+def _shared_address(cursor: Cursor) -> str:
+    given = text(cursor)
+    if not given:
+        return ""
+    with suppress(ValueError):
+        address = ip_address(given)
+        if not (address.is_loopback or address.is_multicast or address.is_unspecified or address.is_link_local or "%" in given):
+            return str(address)
+    raise cursor.fail(f"expected a free IP address of the servers' subnet, without a prefix length or a port, got {given!r}")
+
+
+with_schema(_shared_address, {"type": "string"})
 with_schema(_scheduler, {"type": ["object", "string", "null"]})
 with_schema(_certificate_name, {"type": "string"})
 _SERVER = record(
@@ -422,6 +436,7 @@ _SERVER = record(
     {
         "run": ("run", list_of(choice("api", "controllers", "scheduler"))),
         "port": ("port", integer(1, 65535)),
+        "address": ("address", _shared_address),
         "certificateNames": ("certificate_names", list_of(_certificate_name)),
         "store": ("store", _STORE),
         "oidc": ("oidc", list_of(_oidc)),

@@ -19,7 +19,7 @@ from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.cluster import BackupsConfig, ClusterConfig
 from moorings_core.ports.errors import MooringsError
 
-from . import audit_policy, cidr_checks, machines_checks, parameters, value_checks
+from . import audit_policy, cidr_checks, machines_checks, parameters, shared_address, value_checks
 from .backends import check, installed
 from .cluster_file import parse
 from .errors import QUOTES, ConfigError, combine_errors
@@ -113,6 +113,7 @@ def _examine(document: str, source: str, machine: Machine | None, *, is_on_serve
         *parameters.ignored(config),
         *_nodes(config, cursor, machine),
         *machines_checks.problems(config),
+        *shared_address.problems(config),
         *_dns(config),
         *_backups(config),
         *(server_files(config) if is_on_server else ()),

@@ -147,6 +147,7 @@ class ServerConfig:
         run: The parts that it runs, out of "api", "controllers" and "scheduler".
         scheduler: A KubeSchedulerConfiguration, or the path of one.
         certificate_names: Additional DNS names and addresses for every server's certificate.
+        address: An address on the servers' link at which one ready server answers, or "".
     """
 
     run: tuple[str, ...] = ("api", "controllers", "scheduler")
@@ -161,6 +162,7 @@ class ServerConfig:
     feature_gates: Mapping[str, bool] = field(default_factory=dict)
     certificate_names: tuple[str, ...] = ()
     cluster_backups: ClusterBackupsConfig = field(default_factory=ClusterBackupsConfig)
+    address: str = ""
 
     def has_gate(self, name: str) -> bool:
         """Whether a feature gate of `feature_gates.py` is on."""

@@ -16,6 +16,7 @@ values:
   metadata.name: {valid: [other], slips: [My Cluster]}
   server.run: {valid: [[api, controllers]], slips: [[controllers, scheduler]]}
   server.port: {valid: [7443], slips: [64430000]}
+  server.address: {valid: [$net.7], slips: ["$net.7:6443"], batch: server}
   server.certificateNames: {valid: [[api.example]], slips: [["https://api.example"]], batch: server}
   server.oidc[].issuer: {<<: *oidc, valid: ["https://$net.13:9443"], slips: ["$net.13:9443"]}
   server.oidc[].clientID: {<<: *oidc, valid: [shop], slips: [""]}

@@ -52,6 +52,8 @@ async def setting_losses(
             return _dropped(kind, subject, entry_kind, change.old or (), change.new or ())
     if path == "server.run":  # every server serves the API, whatever its list says
         return _dropped(LossKind.FUNCTION, "the servers'", "Component", change.old or (), ("api", *(change.new or ())))
+    if path == "server.address" and change.old:
+        return [Loss(LossKind.ADDRESS, "the API at", [ObjectName("Address", "", change.old)], "copies of the kubeconfig may name it")]
     if path in SWITCHES and not change.new:
         return [SWITCHES[path]]
     if path in ("server.backups.keep", "server.backups.maxAge") and wanted.server.backups.to and change.new < change.old:

@@ -25,7 +25,8 @@ def wanted_names(config: ClusterConfig, advertise: str, extra: Sequence[str] = (
     service = config.services.api_address
     with suppress(ValueError):
         advertise = str(ipaddress.ip_address(advertise))
-    return list(dict.fromkeys([advertise, "127.0.0.1", "localhost", service, *SERVICE_NAMES, *config.server.certificate_names, *extra]))
+    configured = [*config.server.certificate_names, *filter(None, [config.server.address])]
+    return list(dict.fromkeys([advertise, "127.0.0.1", "localhost", service, *SERVICE_NAMES, *configured, *extra]))
 
 
 def follow_names(pki: Path, wanted: Sequence[str]) -> None:

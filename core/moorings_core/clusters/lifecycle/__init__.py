@@ -1,6 +1,7 @@
-"""`moorings cluster create | upgrade | delete` and `moorings apply` for a file with `machines`. They run on the user's machine.
+"""`moorings cluster create | upgrade | reboot | delete` and `moorings apply` for a file with `machines`. They run on the user's machine.
 
-The verbs are `creation`, `upgrade`, `status` and `deletion`. Hosts are listed in the file, or are the `cloud_machines` of its `pools`.
+The verbs are `creation`, `upgrade`, `reboot`, `status` and `deletion`.
+Hosts are listed in the file, or are the `cloud_machines` of its `pools`.
 Each is reached by `ssh`; `host_facts` reads it, `preflight` judges it, and `host_setup`, `etcd`, `servers` and `nodes` change it
 with shell scripts that end in `moorings install`. A `census` precedes `growth`, which includes the `server_change`; `moorings apply` goes
 on with `shrinking` and `renewal` (see `machines_site`). Clouds are reached through the port `provisioning`, and are

@@ -10,23 +10,27 @@ import yaml
 
 from moorings_core.base import atomic_files
 from moorings_core.base.addresses import url_host
+from moorings_core.base.polling import Attempts
 from moorings_core.client.admin_client import connected
 from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import SERVERS_EXTENSION
 from moorings_core.client.resources import NAMESPACES
 from moorings_core.clusters.install import install_wait
 from moorings_core.config import installation
+from moorings_core.config.shared_address import HEARTBEAT_PORT
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import uid_of
 
 from .copy_identity import is_copy
-from .errors import Refused
+from .errors import Refused, StepFailed
 from .hosts import Host
 
 SERVER_NAME = "kubernetes"
 """Every server's certificate has it, so any address that leads to a server works"""
 DIRECT_SECONDS = 5.0
+SHARED_SECONDS = 30.0
+POLL_SECONDS = 0.5
 
 
 class ApiAccess:
@@ -62,6 +66,24 @@ class ApiAccess:
         if len(servers) > 1:
             self._server_urls = [url for server in servers for url in await _urls_of(config, server)]
 
+    async def prefer_shared_address(self, config: ClusterConfig, *, is_due: bool) -> None:
+        """Make `url` the servers' shared address if that works. is_due: the servers run with it, so it has to. Raises StepFailed."""
+        if not config.server.address:
+            return
+        url = f"https://{url_host(config.server.address)}:{config.server.port}"
+        if self.is_direct:
+            trial = self.kubeconfig.with_name("kubeconfig-shared")
+            self.write(trial, url)
+            async for _ in Attempts(SHARED_SECONDS if is_due else 0, POLL_SECONDS):
+                if await _answers(trial):
+                    break
+            else:
+                if is_due:
+                    advice = f"no other host may have it, and the servers need UDP port {HEARTBEAT_PORT} between them"
+                    raise StepFailed(f"the servers run, but the API does not answer at server.address {config.server.address}: {advice}")
+                return
+        self.url = url
+
     def write(self, path: Path, url: str) -> None:
         """Write the administrator's kubeconfig with another URL. Raises OSError."""
         document = yaml.safe_load(self._admin_kubeconfig)
@@ -73,12 +95,7 @@ class ApiAccess:
 
     async def answers(self) -> bool:
         """Whether a server with the cluster's keys is ready at the kubeconfig's URL."""
-        try:
-            async with asyncio.timeout(DIRECT_SECONDS):
-                await connected(self.kubeconfig, lambda client: client.raw("GET", "/readyz"))
-        except (ApiError, OSError):
-            return False
-        return True
+        return await _answers(self.kubeconfig)
 
     async def _require_cluster(self, server: Host, uid: str, seconds: float) -> None:
         async def probe(client: HttpClient) -> str:
@@ -92,6 +109,15 @@ class ApiAccess:
         except install_wait.NotReady as error:
             advice = "" if self.is_direct else f". This machine needs to reach {self.url}, or sshd there needs AllowTcpForwarding"
             raise install_wait.NotReady(f"{server.name}: {error}{advice}") from None
+
+
+async def _answers(kubeconfig: Path) -> bool:
+    try:
+        async with asyncio.timeout(DIRECT_SECONDS):
+            await connected(kubeconfig, lambda client: client.raw("GET", "/readyz"))
+    except (ApiError, OSError):
+        return False
+    return True
 
 
 def _of_copy(kubeconfig: str, uid: str) -> str:

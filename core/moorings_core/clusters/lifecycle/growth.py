@@ -142,6 +142,14 @@ class Growth(Census):
         await self.bucket.inspect(self.client)
         return self._completed(await in_thread(cloud.provisioner.settings) if cloud else ClusterSettings())
 
+    async def write_kubeconfig(self, *, has_settings: bool) -> None:
+        """Write the workstation's kubeconfig. has_settings: the servers run with the file's. Raises StepFailed, OSError."""
+        assert self.api
+        try:
+            await self.api.prefer_shared_address(self._session.config, is_due=has_settings)
+        finally:
+            self.api.write(self._session.files.kubeconfig, self.api.url)
+
     async def run(self) -> tuple[ApiAccess, HttpClient]:
         """Follow the plan, and write the kubeconfig. Raises MooringsError."""
         session = self._session
@@ -156,9 +164,10 @@ class Growth(Census):
         await host_setup.prepare(session.config, self.hosts, session.uid, self._bundles, self.servers)
         await self._restic.copy(self.hosts)
         change = ServerChange(session, self.servers)
+        had_api = self.client is not None
         self.api, self.client = await change.extend(self._completed(settings), self._seed)
         await self.api.learn_servers(session.config, servers_of(self.hosts))
-        self.api.write(session.files.kubeconfig, self.api.url)
+        await self.write_kubeconfig(has_settings=not had_api)
         await server_health.uncordon(self.client)
         nodes = NodeInstaller(self.client, session.config, self.hosts, options.timeout, is_restore=self._is_restore)
         await nodes.run(options.waivers)

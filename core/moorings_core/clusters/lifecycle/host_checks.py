@@ -1,11 +1,12 @@
 """The preflight checks that concern one host. Each message says what to do. Pure."""
 
 from collections.abc import Iterator
-from ipaddress import ip_network
+from ipaddress import ip_address, ip_network
 
 from moorings_core.base.values import names
 from moorings_core.clusters.bundles.platforms import ARCHITECTURES, OLDEST_GLIBC, PYTHONS
 from moorings_core.config.cidr_checks import AGENT_PORT
+from moorings_core.config.shared_address import HEARTBEAT_PORT
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.findings import Finding, Verdict
@@ -45,6 +46,7 @@ def check_host(config: ClusterConfig, host: Host) -> Iterator[Finding]:
     yield from _clock(host)
     yield from dict.fromkeys(_unmet_needs(config, host))
     yield from _ports(config, host)
+    yield from _shared_address(config, host)
     if host.is_node and "agent" not in host.facts.units:
         yield from _runtime(config, host)
         yield from _ranges(config, host)
@@ -108,9 +110,21 @@ def _clock(host: Host) -> Iterator[Finding]:
         yield finding(f"{text}: synchronize both (timedatectl set-ntp true)")
 
 
+def _shared_address(config: ClusterConfig, host: Host) -> Iterator[Finding]:
+    if not config.server.address or "ip" not in host.facts.programs:
+        return
+    address = ip_address(config.server.address)
+    own = [interface for link, interfaces in host.facts.addresses.items() if link != "lo" for interface in interfaces]
+    if any(interface.ip == address for interface in own):
+        yield obstacle(f"it has server.address {address} as its own: choose a free address")
+    elif host.is_server and not any(address in interface.network for interface in own):
+        subnets = ", ".join(sorted({str(interface.network) for interface in own}))
+        yield obstacle(f"server.address {address} is in none of its subnets ({subnets}): all servers have to share the link that has it")
+
+
 def _ports_of(config: ClusterConfig, role: str) -> list[str]:
     if role == "server":
-        return [f"TCP {config.server.port}"]
+        return [f"TCP {config.server.port}", *([f"UDP {HEARTBEAT_PORT}"] if config.server.address else [])]
     if role == "etcd":
         return [f"TCP {ETCD_CLIENT_PORT}", f"TCP {ETCD_PEER_PORT}"]
     proxy = [] if config.services.backend in EXTERNAL_NAMES else [f"TCP {HEALTH_PORT}"]

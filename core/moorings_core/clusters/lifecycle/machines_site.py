@@ -93,8 +93,13 @@ class MachinesSite(Site):
         return [Step("removing nodes", self._shrinking.run)] if self._shrinking and self._shrinking.names else []
 
     def steps_after(self, client: Client, changes: Sequence[PlannedChange], timeout: float) -> list[Step]:
-        """Return the renewal of machines. It is last, because it may end the client's server."""
-        return [Step("renewing machines", self._renewal.run)] if self._renewal and self._renewal.names else []
+        """Return the kubeconfig's new address, and the renewal of machines. That is last, because it may end the client's server."""
+        steps = []
+        if any(planned.change.path == "server.address" for planned in changes):
+            steps.append(Step("writing the kubeconfig", partial(self._growth.write_kubeconfig, has_settings=True)))
+        if self._renewal and self._renewal.names:
+            steps.append(Step("renewing machines", self._renewal.run))
+        return steps
 
 
 @asynccontextmanager

@@ -99,6 +99,11 @@ class Session:
         self.uid = self.uid or cluster_uid(self.config, survey.hosts)
         return survey
 
+    async def inspect_again(self, target: Target) -> Host | str:
+        """Log in anew to a host of an earlier survey, and return it, or why that has failed."""
+        assert self._ssh is not None
+        return await self._inspect(self._ssh, target, is_patient=False)
+
     def require_fit(self, hosts: Sequence[Host], unreachable: Sequence[tuple[Target, str]]) -> None:
         """Run the preflight, and print its warnings. Raises Refused with all errors."""
         findings = preflight(self.config, hosts, self.uid)

@@ -42,6 +42,7 @@ LOCK = "/run/moorings-cluster.lock"
 """A script outlives a client that is killed, and must not overlap with the one of the next run"""
 MARK = "moorings-output"
 """What a login prints comes before this line"""
+CONNECTION_LOST = "the SSH connection was lost"
 AS_ROOT = """sh -c 'test "$(id -u)" = 0 || set -- sudo -n "$@"; exec "$@"' sh"""
 READ_SCRIPT = """sh -c 'IFS= read -r script && eval "$(printf %s "$script" | base64 -d)"'"""
 """`read` fails on a line that is cut off, and leaves the rest of the input to the script. Both commands parse in csh and fish, too"""
@@ -229,5 +230,5 @@ def _failure(code: int, errors: str, *, has_begun: bool) -> str:
     if not has_begun and ("sudo" in errors or "password" in errors):
         return f"the user needs sudo without a password (NOPASSWD in sudoers), or set machines.ssh.user: root ({text})"
     if code == 255:
-        return f"the SSH connection was lost{f': {text}' if text else ''}"
+        return f"{CONNECTION_LOST}{f': {text}' if text else ''}"
     return text or f"the step failed with exit code {code}"

@@ -47,7 +47,7 @@ async def upgrade(file: ClusterFile, options: Options, review: Review) -> None:
             review = replace(review, output="text", write=review.report)
             await access.repair()
             survey = await access.survey()
-        hosts = await _installed_hosts(session, survey)
+        hosts = await installed_hosts(session, survey)
         pending = [host for host in hosts if _releases(host) | {host.facts.current} != {bundles.of(host).release}]
         pending.sort(key=lambda host: (not _is_unsettled(host), not host.is_server, host.name))
         steps = [PlanStep(f"host {host.name}", f"{host.facts.current} -> {bundles.of(host).release}", Method.RESTART) for host in pending]
@@ -140,7 +140,8 @@ class _Rollout:
         return self._client
 
 
-async def _installed_hosts(session: Session, survey: Survey) -> list[Host]:
+async def installed_hosts(session: Session, survey: Survey) -> list[Host]:
+    """Return the hosts of a cluster that matches its file, and whose hosts all answer. Raises Refused, NotCreated."""
     file = session.file
     missing = []
     if cloud := session.cloud:

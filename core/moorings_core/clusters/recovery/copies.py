@@ -121,6 +121,8 @@ def _shared(archive: Archive, before: ClusterConfig) -> Iterator[str]:
         yield "server.backups.to: give the copy its own place"
     if config.server.cluster_backups.to and _is_same_place(config.server.cluster_backups.to, before.server.cluster_backups.to):
         yield "server.clusterBackups.to: give the copy its own place, or no schedule"
+    if config.server.address and config.server.address == before.server.address:
+        yield "server.address: give the copy its own, or none"
     taken = announced_ranges(before)
     shared = [str(part) for part in announced_ranges(config) if any(part.version == each.version and part.overlaps(each) for each in taken)]
     if shared:

@@ -14,6 +14,7 @@ from moorings_core.ports.cluster import ClusterConfig
 OF_AGENTS = ("kubelet", "runtime.parameters", "addons")
 OF_SERVERS = (
     *(f"server.{name}" for name in ("audit", "backups", "oidc", "podSecurity", "encryption", "run", "scheduler", "featureGates")),
+    "server.address",
     "server.certificateNames",
     "server.clusterBackups",
     "addons",

@@ -7,7 +7,7 @@ when sent with `Connection.apply`, which takes the state it leads to as done.
 import errno
 import struct
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from ipaddress import IPv4Interface, IPv4Network, IPv6Interface, IPv6Network
 
 from . import wire
@@ -99,6 +99,12 @@ def add_address(index: int, address: IPv4Interface | IPv6Interface, *, scope: in
     body = _address(index, address, scope) + flags
     body += attribute(6, struct.pack("=4I", 0, 0xFFFFFFFF, 0, 0)) if deprecated else b""
     return Request(f"add address {address}", wire.NEWADDR, wire.F_CREATE | wire.F_REPLACE, body)
+
+
+def lease_address(index: int, address: IPv4Interface | IPv6Interface, seconds: int) -> Request:
+    """Add an address that the kernel removes after some time, or start that time again. It is never chosen as a source of IPv6."""
+    request = add_address(index, address)
+    return replace(request, body=request.body + attribute(6, struct.pack("=4I", 0, seconds, 0, 0)))
 
 
 def delete_address(index: int, address: IPv4Interface | IPv6Interface) -> Request:

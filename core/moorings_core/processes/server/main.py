@@ -69,6 +69,7 @@ from moorings_core.swaps.storage.snapshot_classes import SnapshotClasses
 from moorings_core.swaps.store.steps import StoreSteps
 
 from .addon_access import AddonTokens, reconcile_access, user_of
+from .shared_address import share_address
 from .stage_access import SIMULATOR, StageToken
 from .swap_steps import port_steps
 
@@ -224,6 +225,8 @@ async def serve(
         background["backups"] = partial(schedule.run, events, own_lease.reference)
     if config.server.cluster_backups.to:
         background |= _cluster_backups(server, config, text, paths, advertise, election)
+    if config.server.address:
+        background["shared address"] = partial(share_address, config.server.address, advertise, bind, server.health.is_ready)
     background["health"] = _export_health(server, advertise, certificates, schedule)
     restart_due = asyncio.Event()
     if settings is not None:

@@ -94,6 +94,10 @@ class Health:
         problem = checks[name]()
         return Response(500, f"internal server error: {problem}\n".encode(), dict(PLAIN)) if problem else Response(200, b"ok", dict(PLAIN))
 
+    def is_ready(self) -> bool:
+        """Whether /readyz would answer 200."""
+        return not any(check() for check in self._of("readyz").values())
+
     def readiness(self) -> str:
         """Return the checks as /readyz?verbose lists them, without counting a request."""
         return "\n".join(_line(name, check(), excluded=False) for name, check in self._of("readyz").items())
