@@ -21,7 +21,7 @@ OF_A_LAB = {
     "volume forget": "--all",
 }
 ELSEWHERE = (
-    *("apply", "cluster create", "cluster upgrade", "cluster delete", "cluster restore", "cloud apply", "cloud sweep"),
+    *("apply", "cluster create", "cluster upgrade", "cluster reboot", "cluster delete", "cluster restore", "cloud apply", "cloud sweep"),
     *(f"swap {port}" for port in ("cloud", "dns", "gateway", "network", "services", "storage", "store")),
     *(f"volume {verb}" for verb in ("move", "back", "cancel", "delete-backup")),
     "cloud acceptance",

@@ -152,7 +152,7 @@ def moves_ended(kubeconfig: Path | None) -> None:
 def mover(kubeconfig: Path | None, metadata: Object, address: str) -> None:
     """Copy a volume in a mover pod until stopped. The controller of moves creates such pods.
 
-    Example: moorings chart mover --metadata JSON --address 10.244.1.7
+    Example: moorings chart mover --metadata '{"name": "move-1"}' --address 10.244.1.7
     """
     from moorings_core.base.supervise import supervise, until_stopped
     from moorings_core.volumes.mover import in_pod

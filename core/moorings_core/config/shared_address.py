@@ -5,13 +5,13 @@ from ipaddress import ip_address, ip_network
 
 from moorings_core.ports.cluster import ClusterConfig
 
+from .backends import installed
 from .cidr_checks import announced_ranges
 from .parameters import Problem
 
 PATH = "server.address"
 HEARTBEAT_PORT = 7947
 """Not that of metal's speakers, which may run on the same hosts"""
-CLOUDS_WITHOUT_ARP = ("gce", "aws")
 
 
 def problems(config: ClusterConfig) -> Iterator[Problem]:
@@ -19,9 +19,9 @@ def problems(config: ClusterConfig) -> Iterator[Problem]:
     if not config.server.address:
         return
     address = ip_address(config.server.address)
-    if config.cloud.backend in CLOUDS_WITHOUT_ARP:
+    if config.cloud.backend in installed("provisioner"):
         advice = "leave it out, and add the name of a load balancer of your own to server.certificateNames"
-        yield Problem(PATH, f"the network of {config.cloud.backend} ignores announcements of addresses: {advice}")
+        yield Problem(PATH, f"in the cloud {config.cloud.backend}, machines can't claim an address themselves: {advice}")
     ranges = {
         "network.podCIDRs": map(ip_network, config.network.pod_cidrs),
         "services.CIDRs": map(ip_network, config.services.cidrs),

@@ -1,6 +1,7 @@
 """Real packets, `trace`, `policy trace` and `flows` agree with the model."""
 
 from contextlib import suppress
+from pathlib import Path
 
 import pytest
 
@@ -43,7 +44,18 @@ def test_the_short_cut_is_in_use_where_it_should_be(world, servers, many_cases):
 
 
 def test_real_packets(world, servers, many_cases):
-    require_none((attempt.case, packet_difference(world, attempt)) for attempt in connect_all(world, servers, many_cases))
+    attempts = connect_all(world, servers, many_cases)
+    print(drop_counters(world))
+    require_none((attempt.case, packet_difference(world, attempt)) for attempt in attempts)
+
+
+def drop_counters(world):
+    """UDP cases send one datagram, so a failure's output has to show whether a queue has overflowed."""
+    script = "nstat -as | grep -E 'Err|Drop|Discard|NoRoute'; grep -v '^0$' /sys/class/net/*/statistics/*_dropped; true"
+    backlogs = [int(line.split()[1], 16) for line in Path("/proc/net/softnet_stat").read_text().splitlines()]
+    return "\n".join(
+        [f"drops of the CPUs' backlogs: {backlogs}", *(f"{node}: {world.cluster.node(node, 'sh', '-c', script)}" for node in world.nodes)]
+    )
 
 
 def packet_difference(world, attempt):

@@ -13,6 +13,7 @@ server:
   audit: {keep: 77}
   backups: {to: /backups}
   clusterBackups: {to: /repository}
+  address: 192.0.2.9
   certificateNames: [api.example.com]
   oidc: [{issuer: "https://id.example", clientID: moorings}]
   podSecurity: {enforce: restricted}

@@ -15,6 +15,7 @@ from moorings_core import cli
 from moorings_core.base.pki.authority import Authority
 
 DAEMONS = {"chart apply", "chart controller", "chart uninstall", "cloud run", "cloud speaker", "cni serve", "csi", "proxy"}
+DAEMONS |= {"chart mover", "chart moves", "chart moves-ended"}
 LAB_MANAGERS = {"up", "down", "demo", "kubeconfig", "export kubeconfig"}
 DURATIONS = {"--timeout", "--wait", "--duration", "--settle", "--seconds", "--drain"}
 

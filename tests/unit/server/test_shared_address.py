@@ -19,7 +19,7 @@ def test_it_is_in_the_certificate_in_its_normal_form():
         ("10.64.0.9", "", "is in network.podCIDRs"),
         ("192.0.2.9", "cloud: {backend: metal, parameters: {pools: [192.0.2.8-192.0.2.20]}}", "addresses of load balancers"),
         ("192.0.2.9", "machines: {hosts: [{address: 192.0.2.9, roles: [server]}]}", "belongs to one of machines.hosts"),
-        ("192.0.2.9", "cloud: {backend: aws, parameters: {region: eu-west-1}}", "ignores announcements"),
+        ("192.0.2.9", "cloud: {backend: aws, parameters: {region: eu-west-1}}", "can't claim an address"),
     ],
 )
 def test_an_address_that_the_servers_cant_hold_is_refused(address, rest, said):

@@ -99,6 +99,7 @@ def test_cloudnative_pg_keeps_its_rows(lab, namespace, operator, volumes):
         lab.wait_for("the operator to be content", is_healthy, 400)
 
     spec = {"instances": 1, "imageName": POSTGRES, "smartShutdownTimeout": 1, **{volume: {"size": "800Mi"} for volume in volumes}}
+    spec["postgresql"] = {"parameters": {"checkpoint_timeout": "30s"}}  # a new replica waits for a checkpoint that is spread over it
     cluster = {"apiVersion": "postgresql.cnpg.io/v1", "kind": "Cluster", "metadata": {"name": "shop"}, "spec": spec}
     lab.wait_for("the webhook", lambda: lab.apply(json.dumps(cluster), namespace) is None, 120)
     wait_until_healthy()
