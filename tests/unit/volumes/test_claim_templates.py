@@ -3,7 +3,8 @@
 import pytest
 
 from moorings_core.client.resources import STATEFUL_SETS, VALIDATING_ADMISSION_POLICIES, VALIDATING_ADMISSION_POLICY_BINDINGS, VOLUME_MOVES
-from moorings_core.ports.errors import ApiError
+from moorings_core.ports.errors import ApiError, Forbidden
+from moorings_core.volumes.controllers.moves import records
 from moorings_testing import claim, pod, until
 
 from .move_scenes import Scene
@@ -54,3 +55,9 @@ async def test_one_that_would_be_refused_is_kept(scene):
     before = await scene.client.get(STATEFUL_SETS, "db", "default")
     assert "keeps its claim template: the API would not accept it again" in (await scene.reconcile())["message"]
     assert await scene.client.get(STATEFUL_SETS, "db", "default") == before
+
+
+@pytest.mark.parametrize(("used", "is_refused"), [("2Gi", False), ("2049Mi", True)])
+def test_a_quota_refuses_a_successor_only_if_it_is_exceeded_already(used, is_refused):
+    figures = f"requested: pods=1,requests.storage=1Gi, used: pods=1,requests.storage={used}, limited: pods=1,requests.storage=2Gi"
+    assert bool(records.refusal(Forbidden(f'statefulsets.apps "db" is forbidden: exceeded quota: q, {figures}'))) is is_refused

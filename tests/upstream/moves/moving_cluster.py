@@ -52,7 +52,9 @@ class MovingCluster(Cluster):
     def leftovers(self, namespace):
         """Return what moves have created and not removed."""
         kinds = "pods,pvc,serviceaccounts,roles,rolebindings,validatingadmissionpolicies,validatingadmissionpolicybindings"
-        return self.kubectl("get", kinds, "-n", namespace, "-l", "storage.moorings.dev/move", "-o", "name").stdout.split()
+        return self.kubectl(
+            "get", kinds, "-n", namespace, "-l", "storage.moorings.dev/move", "-o=jsonpath={.items[*].metadata.name}"
+        ).stdout.split()
 
 
 @contextmanager

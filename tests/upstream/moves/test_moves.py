@@ -218,6 +218,22 @@ def test_a_replica_is_not_deleted_while_its_stateful_set_would_not_replace_it(la
     lab.kubectl("wait", "volumemoves", "--all", "-n", namespace, "--for=jsonpath={.status.phase}=Completed", "--timeout=80s")
 
 
+def test_a_move_completes_only_when_all_pods_that_are_wanted_are_back(lab, namespace):
+    manifest = writers.deployment(namespace, "app", terminationGracePeriodSeconds=1)
+    manifest["spec"]["replicas"] = 2
+    manifest["spec"]["template"]["spec"]["containers"][0]["command"] = ["sleep", "1d"]
+    lab.apply(f"{json.dumps(writers.claim('app'))}\n---\n{json.dumps(manifest)}", namespace)
+    lab.kubectl("rollout", "status", "deployment/app", "-n", namespace)
+    lab.kubectl("create", "quota", "one", "-n", namespace, "--hard=pods=1", "--scopes=BestEffort")
+    lab.command("volume", "move", "app", "-n", namespace, "--class", "image", "--no-wait")
+    moves = ("wait", "volumemoves", "--all", "-n", namespace)
+    lab.kubectl(*moves, "--for=jsonpath={.status.phase}=Resuming", "--timeout=80s")
+    lab.kubectl("wait", "deployment/app", "-n", namespace, "--for=jsonpath={.status.readyReplicas}=1", "--timeout=80s")
+    assert lab.kubectl(*moves, "--for=jsonpath={.status.phase}=Completed", "--timeout=8s", check=False).returncode
+    lab.kubectl("scale", "deployment/app", "-n", namespace, "--replicas=1")
+    lab.kubectl(*moves, "--for=jsonpath={.status.phase}=Completed")
+
+
 def test_a_mover_is_admitted_by_baseline_and_may_only_report(lab, namespace):
     app(lab, namespace)
     lab.kubectl("create", "pdb", "all", "-n", namespace, "--selector=app=app", "--min-available=1")

@@ -20,6 +20,9 @@ from .copier import copier
 from .session import Session
 from .watched_move import WatchedMove
 
+OF_STORAGE_SYSTEMS = ("lost+found", ".snapshot", ".snap", ".zfs", ".trashcan")
+"""What an empty volume may have"""
+
 
 class Identity:
     """The key of one side of a session. Its certificate names the side as an agent's names its node."""
@@ -91,10 +94,10 @@ async def _measure(move: WatchedMove, pod: str) -> None:
 
 
 async def _is_occupied(move: WatchedMove, pod: str) -> bool:
-    """Whether a volume that should be new had files before the first copy. Storage systems add some, with a leading dot."""
+    """Whether a volume that should be new had files before the first copy."""
     path = Path(MOVER_PATHS["target"])
     if "foundFiles" not in move.side("receiver") and move.status["attempt"] == 1 and not move.spec.get("volumeName") and path.is_dir():
-        names = [name for name in await asyncio.to_thread(os.listdir, path) if name != "lost+found" and not name.startswith(".")]
+        names = [name for name in await asyncio.to_thread(os.listdir, path) if name not in OF_STORAGE_SYSTEMS]
         await move.write("receiver", {"foundFiles": len(names)}, ("/status/target/pod", pod))
     return bool(move.side("receiver").get("foundFiles"))
 

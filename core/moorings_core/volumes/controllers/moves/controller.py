@@ -116,8 +116,9 @@ def _resume(state: MoveState, switch: Switch) -> Result:
         return _finish(state, switch)
     lasting = [pod for pod in state.users if not must_end_first(pod)]  # a Job's pod says nothing of those that were held
     ready = sum(pods.is_ready(pod) and not is_deleting(pod) for pod in lasting)
-    is_expected = lasting or timestamps.since(state.status.get("switchTime"), state.now) < GONE_SECONDS or switch.expects_pods(state)
-    if ready < min(state.status.get("readyPods", 0), len(lasting) or 1) and (is_expected or _has_unscheduled_pod(state)):
+    expected = max(len(lasting), switch.expected_pods(state))
+    is_expected = expected or timestamps.since(state.status.get("switchTime"), state.now) < GONE_SECONDS
+    if ready < min(state.status.get("readyPods", 0), expected or 1) and (is_expected or _has_unscheduled_pod(state)):
         return state.wait(f"waits for its pods to be Ready; `moorings volume back -n {state.namespace} {state.spec['claimName']}` returns")
     if result := templates.record_stateful_set(state):
         return result

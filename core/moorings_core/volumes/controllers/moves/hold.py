@@ -20,7 +20,7 @@ from .cleanup import drop_snapshot_claim
 from .objects import sides, sync_movers
 from .placement import check_relocation
 from .preflight import Refused, check_access_modes, check_pods, kubectl, must_end_first, requested
-from .state import MoveState, users_of
+from .state import MoveState, users_of, workload_of
 from .switch import IN_PLACE, Switch
 
 __getattr__ = names_moved_to("moorings_core.volumes.controllers.moves.switch")
@@ -109,8 +109,9 @@ def _begin_hold(state: MoveState, target: Object) -> Result:
         return state.update(phase=SWITCHING, message="", readyPods=0)
     names = ", ".join(name_of(pod) for pod in users[:5])
     said = f"holds {names} for the final comparison" if users else "makes the final comparison"
-    held = list(map(uid_of, users))
-    return state.update(phase=HOLDING, message=said, readyPods=ready, heldPods=held, session=state.side("sender").get("session"))
+    workloads = sorted({*(state.status.get("workloads") or ()), *map(workload_of, users)})  # pods may have started since the move began
+    held = {"heldPods": list(map(uid_of, users)), "readyPods": ready, "workloads": workloads}
+    return state.update(phase=HOLDING, message=said, session=state.side("sender").get("session"), **held)
 
 
 def _count_ready(users: Sequence[Object]) -> int:

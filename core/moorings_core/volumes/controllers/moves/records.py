@@ -5,13 +5,17 @@ update can write managedFields.
 """
 
 import json
+import re
 
+from moorings_core.base.values.quantity import compare
 from moorings_core.kubernetes.controllers.framework import Answer, Intent, TrialCreate
 from moorings_core.ports.client import Create, Delete, Patch
 from moorings_core.ports.errors import AlreadyExists, ApiError, NotFound
 from moorings_core.ports.objects import Object, Resource, name_of, namespace_of, resource_version_of, uid_of
 
 COPIED = ("name", "namespace", "labels", "annotations", "ownerReferences")
+QUOTA = re.compile(r"exceeded quota: \S+ requested: \S+ used: (\S+), limited: (\S+)$")
+"""Source: k8s.io/apiserver, pkg/admission/plugin/resourcequota, CheckRequest"""
 
 
 def record_of(obj: Object) -> Object:
@@ -33,9 +37,18 @@ def trial(resource: Resource, manifest: Object) -> TrialCreate:
 
 
 def refusal(answer: Answer) -> str:
-    """Return why a `trial` has failed, or "". A quota also counts the present object, which is gone before its successor is created."""
-    is_refused = isinstance(answer, ApiError) and not isinstance(answer, AlreadyExists) and "exceeded quota" not in str(answer)
+    """Return why a `trial` has failed, or ""."""
+    is_refused = isinstance(answer, ApiError) and not isinstance(answer, AlreadyExists) and not _fits_in_place(str(answer))
     return str(answer) if is_refused else ""
+
+
+def _fits_in_place(error: str) -> bool:
+    """Whether a quota refuses only because it also counts the present object, which is gone before its successor is created."""
+    found = QUOTA.search(error)
+    if found is None:
+        return False
+    used, limited = (dict(pair.split("=") for pair in amounts.split(",")) for amounts in found.groups())
+    return all(compare(amount, limited[name]) <= 0 for name, amount in used.items())
 
 
 def delete(resource: Resource, obj: Object) -> Intent:

@@ -6,10 +6,9 @@ from moorings_core.base.component_helpers.storage_class import class_of
 from moorings_core.base.component_helpers.volume_marks import INCOMING, ROLE
 from moorings_core.client.resources import PERSISTENT_VOLUMES, VOLUME_MOVES
 from moorings_core.kubernetes.controllers import timestamps, writes
-from moorings_core.kubernetes.controllers.controller_ref import controller_of
 from moorings_core.kubernetes.controllers.framework import Result, View
 from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import SELECTED_NODE
-from moorings_core.ports.objects import Key, Object, annotation_of, finalizers_of, labels_of, name_of, namespace_of, status_of, uid_of
+from moorings_core.ports.objects import Key, Object, annotation_of, finalizers_of, name_of, namespace_of, status_of, uid_of
 from moorings_core.volumes.volume_moves import (
     COMPLETED,
     COPYING,
@@ -28,7 +27,7 @@ from .confinement import Confinement
 from .objects import create_claim, sides
 from .placement import MovePlan, plan_move
 from .preflight import Refused
-from .state import NEW, MoveState, patch
+from .state import NEW, MoveState, patch, workload_of
 from .switch import IN_PLACE, Switch, reference
 
 FINALIZER = "storage.moorings.dev/move"
@@ -71,7 +70,7 @@ def pending(state: MoveState, switch: Switch = IN_PLACE) -> Result:
     except Refused as refusal:
         return state.update(phase=PENDING, message=str(refusal), workloads=None)
     assert state.claim is not None
-    workloads = sorted({switch.claim_uid(state.claim), *map(_workload, state.users)})
+    workloads = sorted({switch.claim_uid(state.claim), *map(workload_of, state.users)})
     if state.status.get("workloads") != workloads:  # a step of its own: two moves that begin together see each other
         return state.update(phase=PENDING, workloads=workloads)
     if rival := _rival(state, workloads, groups.partners(state) if plan.source_node == plan.target_node else ()):
@@ -163,14 +162,6 @@ def _new_spec(state: MoveState, source: Object) -> Object:
         "storageClassName": state.spec.get("storageClassName") or class_of(source),
         "accessModes": state.spec.get("accessModes") or source["spec"]["accessModes"],
     } | ({"volumeAttributesClassName": attributes} if attributes else {})
-
-
-def _workload(pod: Object) -> str:
-    """Return what the pods of one workload have in common: those of a Deployment may be of several ReplicaSets."""
-    owner, template = controller_of(pod), labels_of(pod).get("pod-template-hash", "")
-    if owner is None:
-        return uid_of(pod)
-    return f"{namespace_of(pod)}/{owner['kind']}/{owner['name'].removesuffix(f'-{template}')}"
 
 
 def _rival(state: MoveState, workloads: Iterable[str], partners: Sequence[MoveState]) -> Object | None:

@@ -9,10 +9,21 @@ from typing import Any
 from moorings_core.base.component_helpers.volume_marks import FORGOTTEN, HOLD, is_mover, move_of, role_of
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_MOVES
 from moorings_core.kubernetes.controllers import conditions, timestamps, writes
+from moorings_core.kubernetes.controllers.controller_ref import controller_of
 from moorings_core.kubernetes.controllers.framework import Intent, PendingEvent, Result, View
 from moorings_core.kubernetes.controllers.volumes.attachdetach import claim_keys
 from moorings_core.ports.client import Patch
-from moorings_core.ports.objects import Object, Resource, annotation_of, name_of, namespace_of, owner_references_of, status_of, uid_of
+from moorings_core.ports.objects import (
+    Object,
+    Resource,
+    annotation_of,
+    labels_of,
+    name_of,
+    namespace_of,
+    owner_references_of,
+    status_of,
+    uid_of,
+)
 from moorings_core.volumes.controllers.mover_objects import BY_CLAIM, BY_MOVE
 from moorings_core.volumes.volume_moves import FAILED, phase_of, uids_of
 
@@ -143,6 +154,14 @@ def own_name(move: Object, part: str) -> str:
 def users_of(pods: Iterable[Object]) -> list[Object]:
     """Return those of the pods of a claim that may write to it: all but movers, by name."""
     return sorted((pod for pod in pods if claim_keys(pod) and not is_mover(pod)), key=lambda pod: name_of(pod))
+
+
+def workload_of(pod: Object) -> str:
+    """Return what the pods of one workload have in common: those of a Deployment may be of several ReplicaSets."""
+    owner, template = controller_of(pod), labels_of(pod).get("pod-template-hash", "")
+    if owner is None:
+        return uid_of(pod)
+    return f"{namespace_of(pod)}/{owner['kind']}/{owner['name'].removesuffix(f'-{template}')}"
 
 
 def patch(resource: Resource, obj: Object, change: Object, subresource: str = "") -> Intent:

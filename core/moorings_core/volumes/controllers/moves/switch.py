@@ -61,9 +61,9 @@ class Switch:
         """Let pods start with the claim again."""
         return release(state)
 
-    def expects_pods(self, state: MoveState) -> bool:
-        """Whether an owner has yet to replace a pod that the move has deleted."""
-        return False
+    def expected_pods(self, state: MoveState) -> int:
+        """Return how many pods the owners want in place of those that the move has deleted."""
+        return 0
 
     def clean_up(self, state: MoveState) -> Result | None:
         """Delete what `prepare` has created."""

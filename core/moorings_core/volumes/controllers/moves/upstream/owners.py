@@ -1,10 +1,16 @@
 """Whether the owners of a claim's pods will replace them. Source: upstream's "StatefulSets", Pod Management Policies and Start Ordinal."""
 
-from moorings_core.client.resources import DEPLOYMENTS, PODS, REPLICA_SETS, STATEFUL_SETS
+from moorings_core.client.resources import DAEMON_SETS, DEPLOYMENTS, JOBS, PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, STATEFUL_SETS
 from moorings_core.kubernetes.controllers import pods
 from moorings_core.ports.objects import Key, Object, is_deleting, name_of
 from moorings_core.volumes.controllers.moves import templates
 from moorings_core.volumes.controllers.moves.state import MoveState
+
+WORKLOADS = {
+    REPLICA_SETS.kind: (DEPLOYMENTS, REPLICA_SETS),
+    **{resource.kind: (resource,) for resource in (STATEFUL_SETS, DAEMON_SETS, REPLICATION_CONTROLLERS)},
+}
+"""Where a workload's name is found, by the kind of its pods' owner"""
 
 
 def awaited_predecessor(state: MoveState) -> str:
@@ -21,22 +27,21 @@ def awaited_predecessor(state: MoveState) -> str:
     return ""
 
 
-def want_pods(state: MoveState) -> bool:
-    """Whether an owner of the deleted pods still wants one with the claim. An owner of another kind is taken to."""
+def wanted_pods(state: MoveState) -> int:
+    """Return how many pods with the claim the owners of the deleted ones want. An operator is taken to want one."""
     if state.claim is None or is_deleting(state.claim):
-        return False
+        return 0
     owners = [workload.split("/")[1:] for workload in state.status.get("workloads") or () if "/" in workload]
-    return any(_wants_pod(state, kind, name) for kind, name in owners)
+    return sum(_wanted_by(state, kind, name) for kind, name in owners if kind != JOBS.kind)
 
 
-def _wants_pod(state: MoveState, kind: str, name: str) -> bool:
-    if kind not in (STATEFUL_SETS.kind, REPLICA_SETS.kind):
-        return True
+def _wanted_by(state: MoveState, kind: str, name: str) -> int:
+    if kind not in WORKLOADS:
+        return 1
     if kind == STATEFUL_SETS.kind and (stateful_set := _stateful_set(state)) is not None:
-        return _ordinal(state) in _ordinals(stateful_set)
-    resources = (STATEFUL_SETS,) if kind == STATEFUL_SETS.kind else (DEPLOYMENTS, REPLICA_SETS)
-    found = filter(None, (state.view.get(resource, name, state.namespace) for resource in resources))
-    return any(workload["spec"].get("replicas", 1) > 0 for workload in found)
+        return int(_ordinal(state) in _ordinals(stateful_set))
+    found = filter(None, (state.view.get(resource, name, state.namespace) for resource in WORKLOADS[kind]))
+    return next((int(workload["spec"].get("replicas", 1)) for workload in found), 0)
 
 
 def _stateful_set(state: MoveState) -> Object | None:

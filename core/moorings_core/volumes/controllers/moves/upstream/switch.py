@@ -135,8 +135,8 @@ class Recreating(Switch):
             return _show_phase(claim, "Bound")
         return []
 
-    def expects_pods(self, state: MoveState) -> bool:
-        return owners.want_pods(state)
+    def expected_pods(self, state: MoveState) -> int:
+        return owners.wanted_pods(state)
 
     def clean_up(self, state: MoveState) -> Result | None:
         found = _read(state, _own_objects(state))
