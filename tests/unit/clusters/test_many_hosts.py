@@ -54,7 +54,7 @@ async def seconds_for(count, monkeypatch):
             return facts_of(int(connection.address))
 
         async def open_api(self, server):
-            return SimpleNamespace(url="", write=lambda *_: None, learn_servers=AsyncMock()), client
+            return SimpleNamespace(url="", write=lambda *_: None, learn_servers=AsyncMock(), prefer_shared_address=AsyncMock()), client
 
         monkeypatch.setattr(Connection, "open", lambda _: asyncio.sleep(LOGIN_SECONDS))
         monkeypatch.setattr(Connection, "_run", run)
