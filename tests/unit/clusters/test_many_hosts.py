@@ -15,6 +15,7 @@ from moorings_core.client.resources import NODES
 from moorings_core.clusters.lifecycle import growth, session
 from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
 from moorings_core.clusters.lifecycle.ssh import Connection
+from moorings_core.volumes.api import volume_backup_crds
 from moorings_testing.api import in_memory_api
 
 from .hosts import facts_of
@@ -40,6 +41,7 @@ class Bundles:
 
 async def seconds_for(count, monkeypatch):
     async with in_memory_api() as api:
+        await api.create(*(definition for _, definition in volume_backup_crds.objects()))
         client = api.client
         client.credentials = SimpleNamespace(ca=SimpleNamespace(read=lambda: Authority.create("ca").cert_pem))
 
