@@ -1,7 +1,7 @@
 """Under upstream's Kubernetes, a volume with 2 GiB moves from local-path to `image`, beside stopping, rsync and starting.
 
 A pause is the longest time between two writes of a pod, which are 0.05 s apart. The copy by hand has its new volume ready and mounted
-before the pod stops. Both copies begin with a cold cache and end synced. It needs rsync.
+before the pod stops. Both copies begin with the node's cache cold, and end synced. It needs rsync.
 Run: python -m tests.bench.bench_upstream_moves [VERSION]
 """
 
@@ -9,7 +9,6 @@ import json
 import statistics
 import sys
 import tempfile
-import time
 from pathlib import Path
 
 from tests.support import upstream_versions
@@ -20,7 +19,10 @@ from .report import figure
 NAMESPACE = "default"
 FILE_MIB = 128
 ROUNDS = 3
-PEAK = "grep VmHWM /proc/$(pgrep -nf 'volumes[.]copier')/status"
+PEAK = """
+until pid=$(pgrep -nf 'volumes[.]copier'); do sleep 0.1; done
+while awk '/VmHWM/ {print $2; found = 1} END {exit !found}' /proc/$pid/status 2>/dev/null; do sleep 0.2; done
+"""
 
 
 def filled(lab, name, mebibytes):
@@ -64,6 +66,7 @@ def by_hand(lab, name):
         lab.apply(json.dumps(changed | {"spec": changed["spec"] | {"replicas": 1}}))
 
     seconds = pause(writer, stop_copy_start)
+    print(f"  by hand: {seconds:.2f} s", file=sys.stderr)
     remove(lab, name)
     return seconds
 
@@ -75,14 +78,11 @@ def by_move(lab, name, mebibytes):
 
     def move():
         lab.command("volume", "move", name, "--class", "image", "--no-wait")
-        while (status := lab.get("volumemoves", "--sort-by=.metadata.creationTimestamp")["items"][-1].get("status", {})).get(
-            "phase"
-        ) != "Completed":
-            if status.get("phase") == "Holding":
-                peaks.extend(lab.node("node-2", "sh", "-c", PEAK, check=False).split()[1:2])
-            time.sleep(1)
+        peaks.extend(lab.node("node-2", "sh", "-c", PEAK, timeout=600).split())
+        lab.kubectl("wait", "volumemoves", "--all", "--for=jsonpath={.status.phase}=Completed")
 
     seconds = pause(writer, move)
+    print(f"  by a move: {seconds:.2f} s", file=sys.stderr)
     remove(lab, name)
     return seconds, max(map(int, peaks)) / 1024
 
@@ -92,7 +92,6 @@ def main():
     with tempfile.TemporaryDirectory() as directory, moving_cluster.start(None, Path(directory), version, disk="12Gi") as lab:
         rounds = [(by_hand(lab, f"hand-{number}"), *by_move(lab, f"move-{number}", 2048)) for number in range(ROUNDS)]
         small_pause, small_peak = by_move(lab, "small", 256)
-    print(" ", rounds, file=sys.stderr)
     hand, moved, peak = map(statistics.median, zip(*rounds, strict=True))
     figure("upstream move: pause by stopping, rsync and starting, 2 GiB", hand, "s")
     figure("upstream move: pause, 2 GiB", moved, "s")
