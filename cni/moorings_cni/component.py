@@ -30,6 +30,7 @@ from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.network import Attachment, NetworkBackend, NetworkError, NotReady, Transport
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object, key_of
+from moorings_core.ports.ranges import fits, standby_ranges, versions_of
 from moorings_core.ports.simulation import REAL_NODES
 
 from . import firewall_watch, gateway_address, guest_agent_routes, install, nat_report, routes, tunnel_device, uplink, wireguard_links
@@ -59,7 +60,7 @@ ROUTING_TRANSPORTS = frozenset({"vxlan", "routed", "underlay", "wireguard"})
 
 
 class CniComponent:
-    """Serves CNI on one node. A `ReconfigurableNetwork` and a `StartingNetwork`.
+    """Serves CNI on one node. A `RenumberingNetwork` and a `StartingNetwork`.
 
     Parameters confDir and binDir: the runtime's CNI directories, where it does not report them; default: below the agent's directory;
     stickyAddresses: a pod gets the address that a pod of the same name had on this node before, as StatefulSets have use for;
@@ -122,6 +123,8 @@ class CniComponent:
                 tasks.create_task(self._listen(monitor))
                 tasks.create_task(self._listen_to_rules(rules))
                 await self._egress.recover(self._attachments())
+                if (ranges := self._context.ranges.current) and ranges.standby_pods:  # only the Node has its standby ranges
+                    await self._nodes.synced()
                 self._recovered.set()
                 await self._until_ready(network, blocks)
                 install.executables(self._bin, self._socket, self._spool)
@@ -193,6 +196,20 @@ class CniComponent:
             self._require_room_on_link(target)
         if mtu < IPV6_MINIMUM and any(":" in cidr for cidr in target.pod_cidrs):
             raise NetworkError(f"pods would get an MTU of {mtu}, and IPv6 needs at least {IPV6_MINIMUM}")
+
+    def check_ranges(self, pod_cidrs: Sequence[str], *, moves_pods: bool) -> None:
+        """Raise NetworkError if this node can't follow a change of the cluster's ranges."""
+        if self._pool:
+            BlockPool(pod_cidrs, int(self._parameters["blockSize"]))
+        if moves_pods and self.network and self.network.ipam.lends:
+            raise NetworkError("another CNI plugin takes addresses from this node's range, and its bridge would keep the old ones")
+        if 6 in versions_of(pod_cidrs) and (mtu := self.pod_mtu(self._configs[0])) < IPV6_MINIMUM:
+            raise NetworkError(f"pods have an MTU of {mtu}, and IPv6 needs at least {IPV6_MINIMUM}")
+
+    def outdated_pods(self) -> list[str]:
+        """Return the UIDs of the pods whose addresses are not one of each of the node's present ranges."""
+        cidrs = self.network.ipam.cidrs if self.network else ()
+        return [each.pod_uid for each in self._attachments() if not each.foreign and not fits(each.addresses, cidrs)]
 
     def _require_room_on_link(self, config: NetworkConfig) -> None:
         """With directRouting there may be no tunnel to any peer, so only the probes of the real swap can tell."""
@@ -267,7 +284,7 @@ class CniComponent:
             mine = self._nodes.get(self._context.name)
             problems.report("network", nat_report.problem(self._configs[0].backend, mine, self._nodes.items.values()), nat_report.TOPIC)
             if mine and self._enforces_policies:
-                await gateway_address.keep(self._context, mine, network.ipam, wires_pods=self._wires_pods)
+                await gateway_address.keep(self._context, mine, network.ipam, wires_pods=self._wires_pods, standby=network.standby_ranges)
             await self._next()
             try:
                 await self._reconcile(network, blocks)
@@ -310,7 +327,10 @@ class CniComponent:
         assigned = spec_ranges(mine)
         if assigned or blocks is None or mine is None:
             network.ipam.use(assigned)
+            network.standby_ranges = standby_ranges(mine) if mine else network.standby_ranges
             return
+        if self._pool and (ranges := self._context.ranges.current):
+            self._pool.use(ranges.pods)
         try:
             await blocks.keep(mine, network.ipam)
         except (ApiError, NetworkError, OSError) as error:
@@ -324,7 +344,7 @@ class CniComponent:
         if self._is_shared or install.is_first(self._conf):
             network.share_node()
         async with self._turn:
-            if cidrs := network.ipam.cidrs:
+            if cidrs := network.routed_ranges:
                 self._addresses = read(mine, self._context.addresses).peer.addresses if mine else self._context.addresses
                 await self._peers.update()
                 zones = self._zones(cidrs, self._addresses)
@@ -342,7 +362,12 @@ class CniComponent:
         """Return the pod CIDRs in which the default route leads to nothing."""
         if any(_is_in_effect(config, "outside") or config.backend not in ROUTING_TRANSPORTS for config in self._configs):
             return []
-        return self._peers.of_nodes.ranges_of_pods_only(cidrs, [*self._context.addresses, *self._parameters.get("noMasquerade", ())])
+        others = [*self._context.addresses, *self._parameters.get("noMasquerade", ())]
+        return self._peers.of_nodes.ranges_of_pods_only(self._known_ranges(cidrs), others)
+
+    def _known_ranges(self, cidrs: Sequence[str]) -> Sequence[str]:
+        """Return ranges that pods are sure to have. A standalone server's pod CIDR may be only the default, but a swap's is not."""
+        return self._context.pod_cidrs if self._context.ranges.current else cidrs
 
     def _guard(self, mine: Object | None, cidrs: Sequence[str]) -> Guard | None:
         """Return the guard while wireguard is the only transport in use. Until `configure` is called, the Node decides."""
@@ -352,13 +377,13 @@ class CniComponent:
         if in_use != {"wireguard"} or self._is_shared:
             return None
         exempt = other_machines(self._configs[0].pod_cidrs, self._parameters.get("noMasquerade", ()))
-        exclusive = self._peers.of_nodes.ranges_of_pods_only(cidrs, [*self._context.addresses, *exempt])
+        exclusive = self._peers.of_nodes.ranges_of_pods_only(self._known_ranges(cidrs), [*self._context.addresses, *exempt])
         return guard_of(cidrs, self._configs[0].pod_cidrs, exclusive, exempt)
 
     def _zones(self, cidrs: Sequence[str], addresses: Sequence[str]) -> Zones:
         barred = () if self._parameters.get("cloudMetadata") else METADATA
         inside = [*self._context.addresses, *addresses, *self._parameters.get("noMasquerade", ())]
-        return zones_of(cidrs, self._context.config.network.pod_cidrs, inside, barred=barred)
+        return zones_of(cidrs, self._context.pod_cidrs, inside, barred=barred)
 
     def _prepare_node(self, network: PodNetwork, zones: Zones, guard: Guard | None) -> PodMtu:
         """Enable forwarding and write the rules; return the MTU for pods. Raises NetworkError, OSError."""
@@ -373,7 +398,7 @@ class CniComponent:
 
     def _needed_traffic(self) -> tuple[firewall_watch.Traffic, ...]:
         tunnels = tunnel_device.to_guard(config.parameters for config in self._configs if config.backend == "vxlan")
-        own = self.network.ipam.cidrs if self.network else ()
+        own = self.network.routed_ranges if self.network else ()
         ports = {wireguard_links.port_of(config.parameters) for config in self._configs if config.backend == "wireguard"}
         return firewall_watch.needed_traffic(own, self._configs[0].pod_cidrs, ports | {tunnel.port for tunnel in tunnels})
 

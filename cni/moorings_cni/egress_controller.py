@@ -175,7 +175,7 @@ class EgressController:
         if mine is None:
             return PeerView(Peer(self._context.name, self._context.addresses, ()), (), {})
         if self._view is None:
-            cidrs = self._context.config.network.pod_cidrs
+            cidrs = self._context.pod_cidrs
             changes = self._node_changes
             view = await asyncio.to_thread(resolve_peers, mine, list(self._nodes.items.values()), self._context.addresses, cidrs)
             self._view = view if changes == self._node_changes else None

@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterable, Sequence
 from ipaddress import ip_interface
 
 from moorings_core.base import problems
-from moorings_core.base.addresses import Network
+from moorings_core.base.addresses import Network, parse_address
 from moorings_core.client.resources import NODES
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Connection, Request, RtnetlinkError
@@ -28,15 +28,16 @@ PATCH_SECONDS = 3.0
 SCOPE_HOST = 254
 
 
-async def keep(context: NodeContext, node: Object, ipam: Ipam, *, wires_pods: bool) -> None:
+async def keep(context: NodeContext, node: Object, ipam: Ipam, *, wires_pods: bool, standby: Sequence[str] = ()) -> None:
     """Give a node that runs the gateway its addresses. A failure is reported as a problem, and does not hold up pods.
 
     Call it only once policies are enforced: all gateways then turn to their own addresses towards this node's pods.
     wires_pods: false once another plugin has taken over. The gateway then returns to the node's address before ours are removed.
+    standby: the node's standby ranges. The gateway has addresses there too, so that its connections outlast a change of the ranges.
     """
     try:
         is_needed = wires_pods and (ipam.gateway_source or _runs_gateway(context, node))
-        announced = ",".join(await asyncio.to_thread(_ensure, ipam)) if is_needed else ""
+        announced = ",".join(await asyncio.to_thread(_ensure, ipam, standby, annotation_of(node, SOURCE_ADDRESSES))) if is_needed else ""
         if announced != annotation_of(node, SOURCE_ADDRESSES) or not annotation_of(node, RECOGNIZED):
             annotations = {SOURCE_ADDRESSES: announced or None, RECOGNIZED: "true"}
             async with asyncio.timeout(PATCH_SECONDS):
@@ -68,10 +69,10 @@ def _runs_gateway(context: NodeContext, node: Object) -> bool:
     return is_configured or bool(gateway_ports.open_ports(context.name) or annotation_of(node, SERVED_PORTS))
 
 
-def _ensure(ipam: Ipam) -> Sequence[str]:
-    before = ipam.gateway_source
-    addresses = ipam.reserve_gateway_source()
-    remove(set(before) - set(addresses))
+def _ensure(ipam: Ipam, standby: Sequence[str], announced: str) -> Sequence[str]:
+    before = {*ipam.gateway_source, *filter(parse_address, announced.split(","))}
+    addresses = list(dict.fromkeys((*ipam.reserve_gateway_source(), *ipam.gateway_source_in(standby))))
+    remove(before - set(addresses))
     with rtnetlink.connect() as node:
         present = {entry.address for entry in node.addresses() if entry.link == LOOPBACK_INDEX}
         missing = set(map(ip_interface, addresses)) - present

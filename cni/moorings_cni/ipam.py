@@ -204,7 +204,8 @@ class Ipam:
             known = self._known.get(GATEWAY_SOURCE)
             if known and self._has(known):
                 return known.addresses
-            slot = next((slot for slot in reversed(self._all) if slot not in self._slots), None)
+            free = (slot for slot in reversed(self._all) if slot not in self._slots)
+            slot = known.slot if known and known.slot in self._all else next(free, None)
             if slot is None:
                 raise NotReady(f"no address left in {', '.join(self.cidrs)}: move a pod to another node")
             source = _gateway_source(slot, self._addresses(slot))
@@ -216,6 +217,11 @@ class Ipam:
             self._known[GATEWAY_SOURCE] = source
         self.sync(position)
         return source.addresses
+
+    def gateway_source_in(self, cidrs: Sequence[str]) -> list[str]:
+        """Return the gateway's addresses in standby ranges. It keeps its slot when the ranges change, so no pod has them."""
+        known = self.get(GATEWAY_SOURCE)
+        return [address(cidr, known.slot) for cidr in cidrs if known and known.slot <= capacity([cidr])]
 
     def _has(self, attachment: Attachment) -> bool:
         """A Node that registers again may get other ranges."""

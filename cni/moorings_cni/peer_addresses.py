@@ -45,6 +45,13 @@ class NodeAddresses:
                     del self._holders[address]
                 self._in_range.update({cidr: step for cidr, network in self._cluster.items() if ip_address(address) in network})
 
+    def use(self, cluster: Sequence[str]) -> None:
+        """Take in the present ranges of all pods."""
+        if set(cluster) != self._cluster.keys():
+            self._cluster = {cidr: ip_network(cidr, strict=False) for cidr in cluster}
+            held = [ip_address(address) for address in self._holders.elements()]
+            self._in_range = Counter(cidr for cidr, network in self._cluster.items() for address in held if address in network)
+
     def take_changes(self) -> tuple[list[str], list[str]]:
         """Return the addresses that were removed and those that were added since the last call."""
         removed = [address for address, was_present in self._was_present.items() if was_present and address not in self._holders]
@@ -73,7 +80,7 @@ class PeerAddresses:
         self._agreed = PeerCache(context.name, context.addresses)
         self._tunnels: list[TunnelTransport] = []
         self._changed, self._turn = asyncio.Event(), asyncio.Lock()
-        self.of_nodes = NodeAddresses(context.config.network.pod_cidrs)
+        self.of_nodes = NodeAddresses(context.pod_cidrs)
         self._has_written_nodes = False
         nodes.on_change(self._note)
 
@@ -94,8 +101,9 @@ class PeerAddresses:
             mine = self._nodes.get(self._context.name)
             if mine is None:
                 return
+            self.of_nodes.use(self._context.pod_cidrs)
             await self._update_nodes()
-            change = await self._agreed.update(mine, self._nodes.items.values(), self._context.config.network.pod_cidrs, self._tunnels)
+            change = await self._agreed.update(mine, self._nodes.items.values(), self._context.pod_cidrs, self._tunnels)
             if change is None:
                 self._tunnels = self._tunnels_of(mine)
             if change is None or any(change):

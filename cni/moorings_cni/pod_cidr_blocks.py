@@ -49,6 +49,10 @@ class BlockPool:
             raise NetworkError(f"blockSize: no block of {1 << self._bits} addresses fits into {', '.join(small) or 'no podCIDRs'}")
         self.size = 1 << self._bits
 
+    def use(self, cidrs: Sequence[str]) -> None:
+        """Take blocks from other ranges, which a swap has checked."""
+        self._ranges = [ip_network(cidr) for cidr in cidrs]
+
     def blocks(self) -> Iterator[Block]:
         """Yield the pool's blocks, lazily: an IPv6 range has more than anybody counts."""
         families = {version: [r for r in self._ranges if r.version == version] for version in (4, 6)}

@@ -46,6 +46,8 @@ class PodNetwork:
         self._sized: dict[AttachmentKey, PodMtu] = {}
         self.cluster_ranges: Sequence[str] = ()
         """Ranges in which an address without a route of its own is unreachable."""
+        self.standby_ranges: Sequence[str] = ()
+        """Ranges that are routed to this node, and give new pods no address."""
         self._shares_node = False
         self.neighbours = PodNeighbours(lambda: ipam.attachments.values())
         self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
@@ -55,6 +57,11 @@ class PodNetwork:
     def ranges(self) -> Sequence[str]:
         """The node's pod ranges."""
         return self.ipam.cidrs
+
+    @property
+    def routed_ranges(self) -> Sequence[str]:
+        """All ranges in which this node's pods may have addresses."""
+        return (*self.ipam.cidrs, *self.standby_ranges)
 
     async def status(self) -> None:
         """Raises NotReady without a range, without an MTU, without a free address."""
@@ -255,4 +262,4 @@ class PodNetwork:
         settled = [a for a in self.ipam.attachments.values() if a.host_link and a.key not in self._wiring]
         self.neighbours.poll(settled)
         current = [self.neighbours.current(attachment) for attachment in settled]
-        return veth.repair(current, () if self.ipam.lends or self._shares_node else self.ipam.cidrs, self.cluster_ranges)
+        return veth.repair(current, () if self.ipam.lends or self._shares_node else self.routed_ranges, self.cluster_ranges)

@@ -87,8 +87,8 @@ class ProxyComponent:
         self._nodes.on_change(self._note_addresses)
         self._cidrs = Informer(context.client, SERVICE_CIDRS, optional=True)  # from Kubernetes 1.33 on
         self._slices.add_index("service", _service_of)
-        config = context.config
-        self._settings = ProxySettings(config.network.pod_cidrs, config.services.cidrs, context.addresses, cgroup=context.cgroup)
+        self._has_ranges = asyncio.Event()
+        self._settings = ProxySettings(context.pod_cidrs, context.service_cidrs, context.addresses, cgroup=context.cgroup)
         self._place = NodeTopology(context.name, "", context.addresses)
         self._entries = ServiceEntries(self._services, self._slices)
         self._external_ips = ExternalIps(self._services, self._slices, self._settings)
@@ -138,6 +138,7 @@ class ProxyComponent:
             group.create_task(self._events.run())
             group.create_task(self._follow(proxy))
             group.create_task(self._heal(proxy))
+            group.create_task(self._context.ranges.follow("proxy", self._await_ranges))
             group.create_task(self._take_health_ports())
 
     async def _take_health_ports(self) -> None:
@@ -260,12 +261,22 @@ class ProxyComponent:
                 await asyncio.sleep(RETRY)
 
     async def _take_ranges(self, proxy: Proxy) -> None:
-        """Pass changes of the cluster's service CIDRs to the backend."""
+        """Pass changes of the cluster's ranges to the backend."""
         added = (cidr for obj in self._cidrs.items.values() for cidr in obj["spec"].get("cidrs") or ())
-        wanted = replace(self._settings, service_cidrs=tuple(dict.fromkeys((*self._context.config.services.cidrs, *added))))
+        service_cidrs = tuple(dict.fromkeys((*self._context.service_cidrs, *added)))
+        wanted = replace(self._settings, pod_cidrs=self._context.pod_cidrs, service_cidrs=service_cidrs)
         if wanted != self._settings:
             await proxy.configure(wanted)
             self._settings = wanted
+        self._has_ranges.set()
+
+    async def _await_ranges(self) -> None:
+        while True:
+            self._has_ranges.clear()
+            self._recheck(self._external_ips.users())
+            await self._has_ranges.wait()
+            if self._settings.pod_cidrs == self._context.pod_cidrs:  # else a sync with the earlier ones has just ended
+                return
 
     def _note_addresses(self, old: Object | None, new: Object | None) -> None:
         if self._node_addresses.note(old, new):

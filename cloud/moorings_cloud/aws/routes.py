@@ -4,7 +4,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Literal
 
 from moorings_cloud.engine.model import Observed, Resource
-from moorings_core.ports.objects import Object, spec_of
+from moorings_core.ports.objects import Object
+from moorings_core.ports.ranges import routed_ranges
 
 from .client import Api
 from .facts import Facts, Machine, cluster_tables
@@ -19,7 +20,7 @@ Mode = Literal["auto", "prefixes", "none"]
 
 def node_routes(nodes: Sequence[Object], facts: Facts, name: str, mode: Mode) -> list[Resource]:
     """Return the resources by which the VPC reaches the pods of nodes. Raises InvalidConfiguration."""
-    ranges = {instance_id(node): _pod_ranges(node) for node in nodes if instance_id(node) and _pod_ranges(node)}
+    ranges = {instance_id(node): routed_ranges(node) for node in nodes if instance_id(node) and routed_ranges(node)}
     if mode == "none" or not ranges:
         return []
     if mode == "prefixes":
@@ -27,11 +28,6 @@ def node_routes(nodes: Sequence[Object], facts: Facts, name: str, mode: Mode) ->
     tables = cluster_tables(facts, name)
     found = [(f"{table}/{cidr}", each) for each, cidrs in ranges.items() for cidr in cidrs for table in tables]
     return [Resource("route", key, STACK, {"instance": each, "forwards": True}) for key, each in sorted(found)]
-
-
-def _pod_ranges(node: Object) -> list[str]:
-    spec = spec_of(node)
-    return list(spec.get("podCIDRs") or ([spec["podCIDR"]] if spec.get("podCIDR") else ()))
 
 
 class Routes:

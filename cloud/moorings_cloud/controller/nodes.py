@@ -8,6 +8,7 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from moorings_cloud.excluded_nodes import is_excluded
 from moorings_core.client.informer import Informer
 from moorings_core.ports.objects import Object, is_deleting, name_of, status_of
+from moorings_core.ports.ranges import routed_ranges
 
 LONGEST = 10.0
 """Times the pause after the last change: how long the first change waits at most while others follow"""
@@ -35,7 +36,7 @@ def routed_facts(provider: str) -> Facts:
 
     def facts(node: Object) -> Hashable:
         spec = node["spec"]
-        ranges = tuple(spec.get("podCIDRs") or filter(None, [spec.get("podCIDR")]))
+        ranges = tuple(routed_ranges(node))
         if not ranges or is_deleting(node) or not is_of(node, provider):
             return None
         return node["metadata"].get("uid"), spec["providerID"], ranges, _addresses(node)

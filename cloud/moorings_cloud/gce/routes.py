@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from moorings_cloud.engine.model import Resource
 from moorings_cloud.engine.names import name_of
 from moorings_core.ports.objects import Object
+from moorings_core.ports.ranges import routed_ranges
 
 from .alias_ranges import STACK
 from .paths import machine_of
@@ -48,8 +49,7 @@ def range_without_rule_to_nodes(settings: Settings) -> str:
 
 
 def _ranges(node: Object) -> list[str]:
-    spec = node["spec"]
-    return [str(ipaddress.ip_network(each)) for each in spec.get("podCIDRs") or filter(None, [spec.get("podCIDR")])]
+    return [str(ipaddress.ip_network(each)) for each in routed_ranges(node)]
 
 
 def _aliases(settings: Settings, node: Object, cluster: str) -> list[Resource]:

@@ -12,7 +12,8 @@ from . import peers
 
 EARLIER_AGENTS = ("+moorings", f"+moorings.{SECOND_VERSION}")
 """How the kubeletVersion of releases up to 0.3.0 ends. Unlike an annotation, it does not outlast a downgrade"""
-MAX_ADDRESSES = 2
+MAX_ADDRESSES = 4
+"""One of each family, and as many again while the node changes its ranges"""
 
 
 def recognizes_gateways(node: Object) -> bool:

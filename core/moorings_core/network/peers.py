@@ -14,7 +14,8 @@ from functools import lru_cache
 from moorings_core.base.addresses import REMEMBERED, Address, Network, parse_address, parse_network
 from moorings_core.base.bounded_cache import memoize
 from moorings_core.ports.network import ACCEPTS, RANGES, VTEP_MAC, Peer
-from moorings_core.ports.objects import Object, annotation_of, annotations_of, name_of, spec_of, status_of
+from moorings_core.ports.objects import Object, annotation_of, annotations_of, name_of, status_of
+from moorings_core.ports.ranges import assigned_ranges, routed_ranges
 from moorings_core.ports.sites import nat_address, site_of
 
 from .announcements import view_of
@@ -88,12 +89,12 @@ def facts(node: Object | None) -> tuple[object, ...]:
     metadata, view = node["metadata"], view_of(node)
     addresses = status_of(node).get("addresses")
     annotations = {key: value for key, value in (metadata.get("annotations") or {}).items() if not key.startswith(SWAP_REPORTS)}
-    return _of_spec(node), addresses, annotations, metadata.get("creationTimestamp"), view.live, site_of(node)
+    return assigned_ranges(node), addresses, annotations, metadata.get("creationTimestamp"), view.live, site_of(node)
 
 
 def spec_ranges(node: Object | None) -> tuple[str, ...]:
     """Return the pod ranges that a Node's spec gives it."""
-    return tuple(str(network) for text in _of_spec(node or {}) if (network := _range(text, [])))
+    return tuple(str(network) for text in assigned_ranges(node or {}) if (network := _range(text, [])))
 
 
 def resolve_peers(own: Object, nodes: Sequence[Object], addresses: Sequence[str] = (), cluster: Sequence[str] = ()) -> PeerView:
@@ -134,7 +135,7 @@ def resolve_part(own: Object, nodes: Sequence[Object], addresses: Sequence[str],
 def seniority(node: Object) -> tuple[bool, str, str]:
     """Ranges that an administrator's side gave (spec) count more than those that a node says it has; then the older Node's."""
     metadata = node["metadata"]
-    return not _of_spec(node), str(metadata.get("creationTimestamp") or ""), metadata["name"]
+    return not assigned_ranges(node), str(metadata.get("creationTimestamp") or ""), metadata["name"]
 
 
 def _macs(order: Sequence[str], readings: dict[str, ParsedNode], wrong: dict[str, list[str]]) -> dict[str, dict[str, str]]:
@@ -212,14 +213,9 @@ def _within(network: Network, cluster: Iterable[Network]) -> bool:
     return any(whole.version == network.version and _span(whole)[0] <= first and last <= _span(whole)[1] for whole in cluster)
 
 
-def _of_spec(node: Object) -> list[str]:
-    spec = spec_of(node)
-    return list(spec.get("podCIDRs") or ([spec["podCIDR"]] if spec.get("podCIDR") else []))
-
-
 def _ranges(node: Object) -> list[str]:
     said = annotation_of(node, RANGES)
-    return _of_spec(node) or said.replace(",", " ").split()
+    return routed_ranges(node) or said.replace(",", " ").split()
 
 
 def _host(text: str, wrong: list[str]) -> Address | None:

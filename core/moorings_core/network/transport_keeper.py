@@ -116,6 +116,14 @@ class TransportKeeper:
             self._is_current = False
             self._wake.set()
 
+    async def refresh(self) -> None:
+        """Have the next cycle compare everything with the kernel; nothing counts as settled until then."""
+        async with self._turn:
+            self._pod_configs = []
+            self._due = 0.0
+            self._is_current = False
+            self._wake.set()
+
     def has_settled(self, name: str) -> bool:
         """Whether a chosen transport does its part and the Node says so, and nothing is left that no node sends by."""
         mine = self.nodes.get(self._context.name)
@@ -257,7 +265,7 @@ class TransportKeeper:
         return isinstance(transport, EncryptingTransport) and transport.encrypts
 
     async def _update_peers(self, mine: Object) -> PeerChange | None:
-        cluster = (*self._context.config.network.pod_cidrs, *self._active.pod_cidrs)  # they may have grown since the agent's start
+        cluster = (*self._context.pod_cidrs, *self._active.pod_cidrs)  # they may have grown since the agent's start
         change = await self._agreed.update(mine, self.nodes.items.values(), cluster, self._transports.values())
         self._report(self._agreed.newly_wrong)
         return change

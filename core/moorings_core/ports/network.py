@@ -450,6 +450,25 @@ class ReconfigurableNetwork(Protocol):
 
 
 @runtime_checkable
+class RenumberingNetwork(ReconfigurableNetwork, Protocol):
+    """A component that follows changes of the cluster's ranges and of its Node's by the time that `configure` returns."""
+
+    def check_ranges(self, pod_cidrs: Sequence[str], *, moves_pods: bool) -> None:
+        """Check that the cluster can get other ranges. This blocks.
+
+        Args:
+            pod_cidrs: The ranges after the change.
+            moves_pods: Whether nodes may get other ranges, or ranges are only added.
+
+        Raises:
+            NetworkError: This node can't follow.
+        """
+
+    def outdated_pods(self) -> Collection[str]:
+        """Return the UIDs of the pods whose addresses are not one of each of the node's present ranges."""
+
+
+@runtime_checkable
 class StartingNetwork(Protocol):
     """A component that says when it can wire pods. A node that has just booted is not Ready until then.
 

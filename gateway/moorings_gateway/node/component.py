@@ -72,11 +72,18 @@ class GatewayNode:
             stack.callback(self._close_relay)
             tasks.create_task(self._node.run())
             tasks.create_task(self._reports.run())
+            tasks.create_task(self._context.ranges.follow("gateway", self._adopt_ranges))
             await self._node.synced(SYNC_SECONDS)
             while True:
                 self._flipped.clear()
                 self._is_resting = False
                 await until(self._flipped, self._serve() if self._selected else self._rest())
+
+    async def _adopt_ranges(self) -> None:
+        """A data plane reads them as it is created. Its successor takes over as after a restart of the agent."""
+        if (internal := internal_ranges(self._context)) != self._relay.internal:
+            self._relay.internal = internal
+            self._flipped.set()
 
     def stand_by(self, parameters: Parameters | None) -> None:
         """Serve also if the other choice selects this node."""

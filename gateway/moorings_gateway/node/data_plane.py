@@ -53,4 +53,4 @@ class HandsOver(Protocol):
 
 def internal_ranges(context: NodeContext) -> list[str]:
     """Return the node's addresses and the pods' ranges. They use a Service's cluster IP, which its source ranges don't restrict."""
-    return [*context.addresses, *context.config.network.pod_cidrs]
+    return [*context.addresses, *context.pod_cidrs]

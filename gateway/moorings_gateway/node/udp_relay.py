@@ -67,7 +67,7 @@ class UdpRelay:
 
     def __init__(self, addresses: Sequence[str], internal: Sequence[str] = ()) -> None:
         """internal: ranges that are admitted besides a frontend's source ranges."""
-        self._internal = internal
+        self.internal = internal
         self.taken_ports: set[int] = set()
         self._addresses = addresses
         self._ports: dict[tuple[str, int], list[_Port]] = {}
@@ -89,7 +89,7 @@ class UdpRelay:
             for port in ports:
                 if is_new:
                     ranges = table.frontends[name].get("sourceRanges")
-                    port.restrict(None if ranges is None else [*ranges, *self._internal])
+                    port.restrict(None if ranges is None else [*ranges, *self.internal])
                 if is_new or due:
                     port.choose_from(self._backends[name])
                 port.send_from(endpoints.sources)

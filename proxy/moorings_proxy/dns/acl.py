@@ -38,6 +38,11 @@ class ClientAcl:
         self._ranges |= {ipaddress.ip_network(cidr, strict=False) for cidr in ranges}
         self.forget()
 
+    def use(self, ranges: Iterable[str]) -> None:
+        """Replace the cluster's ranges, and those that were added."""
+        self._ranges = {ipaddress.ip_network(cidr, strict=False) for cidr in ranges}
+        self.forget()
+
     def configure(self, ranges: Iterable[str]) -> None:
         """Replace the ranges that the setting allows."""
         self._configured = {ipaddress.ip_network(cidr, strict=False) for cidr in ranges}

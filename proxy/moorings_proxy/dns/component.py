@@ -14,6 +14,7 @@ from socket import AF_INET, AF_INET6, SO_REUSEADDR, SOCK_STREAM, SOL_SOCKET, soc
 from typing import Any
 
 from moorings_core.base import dns_answers
+from moorings_core.base.addresses import Network
 from moorings_core.base.http.pages import PLAIN, listen
 from moorings_core.base.log import get_logger
 from moorings_core.base.monitoring.metrics import Metric
@@ -139,12 +140,14 @@ class _Run:
             context.client, ENDPOINT_SLICES, transform=trimmed_objects.trim_slice(self._slice_name), page=PAGE, probe=True
         )
         config = context.config
-        networks = [ipaddress.ip_network(c, strict=False) for c in (*config.services.cidrs, *config.network.pod_cidrs)]
-        pod_networks = networks[len(config.services.cidrs) :]
-        zone = Zone(config.services.dns.domain.rstrip(".").lower(), InformerCluster(self._services, self._slices), networks, pod_networks)
+        cluster = (*context.service_cidrs, *context.pod_cidrs)
+        self._networks = _networks(cluster)
+        self._pod_networks = _networks(context.pod_cidrs)
+        """Both are shared with the zone, and change in place"""
+        domain = config.services.dns.domain.rstrip(".").lower()
+        zone = Zone(domain, InformerCluster(self._services, self._slices), self._networks, self._pod_networks)
         self.zone = zone
         self._resolver = Resolver(zone, Forwarder(upstreams))
-        cluster = (*config.services.cidrs, *config.network.pod_cidrs)
         self._clients = ClientAcl("DNS", "services.dns.allowQueriesFrom", cluster, self._is_node, open_socket)
         self._readers = ClientAcl("metrics", "services.dns.allowMetricsFrom", cluster, self._is_node, open_socket)
         self._role = EndpointRole.READY
@@ -182,6 +185,7 @@ class _Run:
             async with asyncio.TaskGroup() as group:
                 group.create_task(self._services.run())
                 group.create_task(self._slices.run())
+                group.create_task(self._context.ranges.follow("dns", self._adopt_ranges))
                 await self._services.synced(timeout=3600)
                 await self._slices.synced(timeout=3600)
                 with contextlib.suppress(ApiError, OSError, TimeoutError):  # it is asked for again when the slice is published
@@ -200,6 +204,15 @@ class _Run:
                 self._pages.close()
             await self._server.close()
 
+    async def _adopt_ranges(self) -> None:
+        cluster = (*self._context.service_cidrs, *self._context.pod_cidrs)
+        self._networks[:] = _networks(cluster)
+        self._pod_networks[:] = _networks(self._context.pod_cidrs)
+        self._clients.use(cluster)
+        self._readers.use(cluster)
+        self._resolver.changed()
+        self._woken.set()  # to add the Node's own ranges again
+
     async def _listen(self) -> int:
         kept = await asyncio.to_thread(self._standby.kept_sockets) if self._standby else []
         try:
@@ -211,8 +224,8 @@ class _Run:
     def _settings(self) -> Settings:
         return Settings(
             domain=self.zone.domain,
-            service_cidrs=self._context.config.services.cidrs,
-            pod_cidrs=self._context.config.network.pod_cidrs,
+            service_cidrs=self._context.service_cidrs,
+            pod_cidrs=self._context.pod_cidrs,
             allowed_cidrs=self._clients.cidrs,
             hosts=dict(self._config.hosts),
             rewrites=dict(self._config.rewrites),
@@ -329,6 +342,10 @@ class _Run:
             else:
                 wanted["metadata"]["resourceVersion"] = resource_version_of(have)
                 await self._context.client.update(ENDPOINT_SLICES, wanted)
+
+
+def _networks(cidrs: Iterable[str]) -> list[Network]:
+    return [ipaddress.ip_network(cidr, strict=False) for cidr in cidrs]
 
 
 def endpoint_slice(name: str, node: Object, addresses: Sequence[str], port: int) -> Object:

@@ -77,6 +77,15 @@ class EbpfProxy(NftablesProxy):
             if self._wants_short_cut:
                 await run_to_completion(call_in, self._netns, self._start_short_cut)
 
+    async def configure(self, settings: ProxySettings) -> None:
+        """Take in other ranges. The short cut has those of pods in its maps, so it starts again."""
+        has_other_pods = settings.pod_cidrs != self._settings.pod_cidrs
+        await super().configure(settings)
+        async with self._turn:
+            if has_other_pods and self._short_cut:
+                await run_to_completion(self._clear_short_cut)
+                await run_to_completion(call_in, self._netns, self._start_short_cut)
+
     async def change(self, delta: Delta) -> None:
         """Take in changes: in the tables first, as what the programs do not know goes there."""
         await super().change(delta)

@@ -6,11 +6,12 @@ from datetime import date
 
 from moorings_core.base.component_helpers.class_secrets import with_secrets
 from moorings_core.base.component_helpers.fencing import FENCES
-from moorings_core.client.resources import CONFIG_MAPS, CSI_DRIVERS, SECRETS, STORAGE_CLASSES
+from moorings_core.client.resources import CONFIG_MAPS, CSI_DRIVERS, SECRETS, SERVICE_CIDRS, STORAGE_CLASSES
 from moorings_core.config import ConfigError, cluster_map, load_text
 from moorings_core.config.backends import UnknownBackend
 from moorings_core.config.parameters import declaration
 from moorings_core.config.passwords import extract_passwords
+from moorings_core.config.range_record import recorded_ranges, service_cidr_objects
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig, StorageConfig
 from moorings_core.ports.errors import AlreadyExists, NotFound
@@ -43,8 +44,7 @@ def objects(config: ClusterConfig, text: str, address: str, port: int) -> list[t
     made.append((Resource(*_CORE, "configmaps", "ConfigMap", True), cluster_file))
     if not config.network.allocate_node_cidrs:  # nodes may update it, but not create it
         made.append((Resource(*_CORE, "configmaps", "ConfigMap", True), _object("v1", "ConfigMap", CLAIMS, "kube-system")))
-    ranges = _object("networking.k8s.io/v1", "ServiceCIDR", "kubernetes") | {"spec": {"cidrs": list(config.services.cidrs)}}
-    made.append((Resource("networking.k8s.io", "v1", "servicecidrs", "ServiceCIDR", False), ranges))
+    made += [(SERVICE_CIDRS, ranges) for ranges in service_cidr_objects(config.services.cidrs)]
     made += _kubernetes_service(config, address, port)
     made += flows.objects()
     for storage in config.storage:
@@ -84,6 +84,18 @@ async def with_stored_storage(client: Client, wanted: list[tuple[Resource, Objec
         return wanted
     others = [(resource, obj) for resource, obj in wanted if resource not in (STORAGE_CLASSES, CSI_DRIVERS)]
     return others + [pair for entry in storage for pair in storage_objects(entry)]
+
+
+async def with_recorded_ranges(client: Client, wanted: list[tuple[Resource, Object]]) -> list[tuple[Resource, Object]]:
+    """Take the ServiceCIDRs from the record of the ranges, if there is one."""
+    try:
+        record = recorded_ranges(await client.get(CONFIG_MAPS, cluster_map.NAME, cluster_map.NAMESPACE))
+    except NotFound:
+        return wanted
+    if record is None:
+        return wanted
+    others = [(resource, obj) for resource, obj in wanted if resource != SERVICE_CIDRS]
+    return [*((SERVICE_CIDRS, ranges) for ranges in service_cidr_objects(record.services)), *others]
 
 
 def token_tracking(day: date) -> tuple[Resource, Object]:

@@ -44,7 +44,7 @@ from .apiextensions.crd_controller import CrdController
 from .apiextensions.own_definitions import upgrade_definitions
 from .audit.audit_log import AuditLog
 from .authentication import Authenticator
-from .bootstrap import create_missing, objects, token_tracking, with_stored_storage
+from .bootstrap import create_missing, objects, token_tracking, with_recorded_ranges, with_stored_storage
 from .collectors import HistogramCollector
 from .encoding.response_encoding import ResponseEncoder
 from .endpoints import health
@@ -254,7 +254,7 @@ class ApiServer:
             namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "kube-system"}}
             with suppress(AlreadyExists):
                 await self.core.writer.create(self.core.kind(NAMESPACES), "", namespace, Context(uid=self._options.cluster_uid))
-        wanted = await with_stored_storage(client, wanted)
+        wanted = await with_recorded_ranges(client, await with_stored_storage(client, wanted))
         definitions = [each for each in wanted if each[0].kind == "CustomResourceDefinition"]
         await create_missing(client, [each for each in wanted if each[0].kind != "CustomResourceDefinition"])
         await create_missing(LocalClient(self.core, SYSTEM, validates=False), definitions)  # to validate these takes 0.3 s

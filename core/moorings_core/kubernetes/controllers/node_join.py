@@ -15,10 +15,12 @@ from moorings_core.ports.client import Delete, Update
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import Conflict, NotFound
 from moorings_core.ports.objects import Object, annotations_of, labels_of, name_of, resource_version_of, status_of
+from moorings_core.ports.ranges import ClusterRanges, is_within
 
 from . import timestamps
 from .certificate_decisions import grant, is_over, refuse
 from .framework import Intent, LiveRead, Result, View, Watch, WorkKey
+from .recorded_ranges import record_in, watch_record
 
 USER = "system:bootstrap:"
 NO_TOKEN = "-"
@@ -34,12 +36,13 @@ class NodeJoin:
     name = "node-join-controller"
 
     def __init__(self, sign: SignRequest, config: ClusterConfig) -> None:
-        self._sign, self._ranges = sign, [ipaddress.ip_network(cidr) for cidr in (*config.services.cidrs, *config.network.pod_cidrs)]
+        self._sign, self._ranges = sign, ClusterRanges(config.network.pod_cidrs, config.services.cidrs)
 
     def watches(self) -> Sequence[Watch]:
         """Reads requests and tokens; nodes and the API's endpoints for names and addresses that are taken."""
         requests = Watch(CERTIFICATE_SIGNING_REQUESTS, _of_request, {BY_TOKEN: _token_of})
-        return requests, Watch(SECRETS, _of_secret), Watch(NODES, _nothing, {BY_ADDRESS: _addresses}), Watch(ENDPOINT_SLICES, _nothing)
+        nodes = Watch(NODES, _nothing, {BY_ADDRESS: _addresses})
+        return requests, Watch(SECRETS, _of_secret), nodes, Watch(ENDPOINT_SLICES, _nothing), watch_record()
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Look at one token, and the first of its requests that waits."""
@@ -94,7 +97,8 @@ class NodeJoin:
         if any(str(address) in server["addresses"] for server in servers):
             return "the address of an API server"
         is_mapped = isinstance(address, ipaddress.IPv6Address) and address.ipv4_mapped is not None
-        if is_mapped or address.is_loopback or address.is_unspecified or any(address in each for each in self._ranges):
+        ranges = record_in(view) or self._ranges
+        if is_mapped or address.is_loopback or address.is_unspecified or is_within(str(address), (*ranges.services, *ranges.pods_in_use)):
             return "no address of a node"
         others = {name_of(each) for each in view.by_index(NODES, BY_ADDRESS, str(address))} - {node}
         return f"the address of the node {min(others)}" if others else ""

@@ -10,18 +10,22 @@ import ipaddress
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import datetime
-from itertools import chain
+from itertools import chain, islice
 
+from moorings_core.base.scheme.selectors import parse_labels
 from moorings_core.client.resources import NODES
 from moorings_core.ports.client import Patch
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Key, Object, is_deleting, name_of
+from moorings_core.ports.objects import Key, Object, is_deleting, labels_of, name_of, resource_version_of, uid_of
+from moorings_core.ports.ranges import STANDBY_RANGES, ClusterRanges, routed_ranges, standby_ranges, versions_of
+from moorings_core.ports.simulation import REAL_NODES
 
 from . import timestamps
 from .framework import Intent, PendingEvent, Result, View, Watch, WorkKey
 from .framework.ledgers import ChangeLog, Follower, Ledgers
 from .intervals import Intervals
+from .recorded_ranges import record_in, watch_record
 from .tally import Tally
 
 SWEEP: WorkKey = ("", "nodes")
@@ -37,39 +41,51 @@ class NodeIpamController:
 
     def __init__(self, network: NetworkConfig, services: Sequence[str] = ()) -> None:
         """services: the ranges of ClusterIPs, which nodes must not get. Source: upstream's nodeipam, filterOutServiceRange."""
-        self._services = [ipaddress.ip_network(cidr) for cidr in services]
-        self._ranges = [ipaddress.ip_network(cidr) for cidr in network.pod_cidrs]
+        self._configured = ClusterRanges(network.pod_cidrs, tuple(services))
         self._prefix = {4: network.node_prefix, 6: max(PREFIX_V6, network.node_prefix)}
         self._ledgers: Ledgers[_Allocations] = Ledgers()
 
     def watches(self) -> Sequence[Watch]:
-        """Reads nodes."""
-        return (Watch(NODES, _mapping),)
+        """Reads nodes, and the record of the ranges."""
+        return Watch(NODES, _mapping), watch_record(SWEEP)
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Give every node that lacks one the first free range, in order of age."""
         log = view.summary(NODES, "namespace", "", _NodeRanges)
-        with self._ledgers.use(key, None, lambda: _Allocations(self._services)) as allocations:
+        ranges = record_in(view) or self._configured
+        services = [ipaddress.ip_network(cidr) for cidr in ranges.services]
+        with self._ledgers.use(key, services, lambda: _Allocations(services)) as allocations:
             allocations.update(log, view)
-        free = [self._free(version, allocations) for version in dict.fromkeys(r.version for r in self._ranges)]
+        free = [self._free(ranges.pods, version, allocations) for version in versions_of(ranges.pods)]
         intents: list[Intent] = []
         for (_, name), *given in zip(allocations.nodes.members("waiting"), *free, strict=False) if free else ():
             intents.append(_give(log.objects[Key("", name)], [str(cidr) for cidr in given]))
             allocations.unreported.discard(name)
             if len(intents) == BURST:
                 return Result(intents)
+        if ranges.offered and not intents:  # both would draw the same free range
+            intents += islice(self._offers(ranges, log.objects.values(), allocations), BURST)
         refused, allocations.unreported = sorted(allocations.unreported), set()
         return Result(intents, [_refusal(log.objects[Key("", name)]) for name in refused])
 
-    def _free(self, version: int, allocations: _Allocations) -> Iterator[Range]:
-        clusters = (cluster for cluster in self._ranges if cluster.version == version)
+    def _offers(self, ranges: ClusterRanges, nodes: Iterable[Object], allocations: _Allocations) -> Iterator[Intent]:
+        """Give nodes the standby ranges that a swap asks for."""
+        free = {version: self._free(ranges.offered, version, allocations) for version in versions_of(ranges.offered)}
+        real = parse_labels(REAL_NODES)
+        for node in sorted(nodes, key=name_of):
+            lacking = ranges.lacking_versions(node) if real.matches(labels_of(node)) else ()
+            if given := [str(cidr) for version in lacking for cidr in islice(free[version], 1)]:
+                yield _patch(node, {"annotations": {STANDBY_RANGES: ",".join([*standby_ranges(node), *given])}}, {})
+
+    def _free(self, cidrs: Sequence[str], version: int, allocations: _Allocations) -> Iterator[Range]:
+        clusters = (cluster for cluster in map(ipaddress.ip_network, cidrs) if cluster.version == version)
         return chain.from_iterable(allocations.free(cluster, max(self._prefix[version], cluster.prefixlen)) for cluster in clusters)
 
 
 class _NodeRanges(ChangeLog):
     @staticmethod
     def facts(obj: Object) -> object:
-        return obj["metadata"].get("uid"), _cidrs(obj), is_deleting(obj)
+        return obj["metadata"].get("uid"), routed_ranges(obj), is_deleting(obj)
 
 
 class _Allocations:
@@ -91,10 +107,10 @@ class _Allocations:
             if old is not None:
                 self._count(old, self._release, is_waiting=False)
             if new is not None:
-                self._count(new, self._take, is_waiting=not _cidrs(new) and not is_deleting(new))
+                self._count(new, self._take, is_waiting=not routed_ranges(new) and not is_deleting(new))
 
     def _count(self, node: Object, change: Callable[[Range], None], *, is_waiting: bool) -> None:
-        for cidr in _cidrs(node):
+        for cidr in routed_ranges(node):
             change(ipaddress.ip_network(cidr, strict=False))
         self.nodes.put((timestamps.created(node), name_of(node)), ("waiting",) if is_waiting else ())
         (self.unreported.add if is_waiting else self.unreported.discard)(name_of(node))
@@ -132,15 +148,12 @@ def _refusal(node: Object) -> PendingEvent:
 
 
 def _give(node: Object, cidrs: Sequence[str]) -> Intent:
-    metadata = node["metadata"]
-    guard = {"uid": metadata["uid"], "resourceVersion": metadata["resourceVersion"]}
-    patch: Object = {"metadata": guard, "spec": {"podCIDR": cidrs[0], "podCIDRs": list(cidrs)}}
-    return Intent(Patch(NODES, "", metadata["name"], patch), ignored_errors=(NotFound,))
+    return _patch(node, {}, {"podCIDR": cidrs[0], "podCIDRs": list(cidrs)})
 
 
-def _cidrs(node: Object) -> Sequence[str]:
-    spec = node.get("spec", {})
-    return spec.get("podCIDRs") or ([spec["podCIDR"]] if spec.get("podCIDR") else [])
+def _patch(node: Object, metadata: Object, spec: Object) -> Intent:
+    guard = {"uid": uid_of(node), "resourceVersion": resource_version_of(node)}
+    return Intent(Patch(NODES, "", name_of(node), {"metadata": guard | metadata, "spec": spec}), ignored_errors=(NotFound,))
 
 
 def _mapping(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:

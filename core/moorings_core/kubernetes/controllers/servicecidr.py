@@ -11,10 +11,12 @@ from moorings_core.client.resources import IP_ADDRESSES, SERVICE_CIDRS, SERVICES
 from moorings_core.ports.client import Create, Update
 from moorings_core.ports.errors import AlreadyExists, NotFound
 from moorings_core.ports.objects import Object, is_deleting, key_of, labels_of, name_of, status_of
+from moorings_core.ports.ranges import first_of_each_family
 
 from . import conditions, timestamps, writes
 from .controller_ref import own_key
 from .framework import Intent, LiveRead, Result, View, Watch, WorkKey
+from .recorded_ranges import record_in, watch_record
 
 FINALIZER = "networking.k8s.io/service-cidr-finalizer"
 READY = "Ready"
@@ -34,11 +36,11 @@ class ServiceCidrController:
     name = "service-cidr-controller"
 
     def __init__(self, configured: Sequence[str]) -> None:
-        self._configured = list(configured)
+        self._configured = first_of_each_family(configured)
 
     def watches(self) -> Sequence[Watch]:
         """Reads ranges and addresses."""
-        return (Watch(SERVICE_CIDRS, _touching), Watch(IP_ADDRESSES, _ranges_of))
+        return (Watch(SERVICE_CIDRS, _touching), Watch(IP_ADDRESSES, _ranges_of), watch_record())
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Look at one range."""
@@ -49,7 +51,7 @@ class ServiceCidrController:
         held = FINALIZER in (metadata.get("finalizers") or ())
         if metadata.get("deletionTimestamp"):
             return self._deleted(cidr, view, now) if held else Result()
-        if metadata["name"] == DEFAULT and _grows(cidr["spec"]["cidrs"], self._configured):
+        if metadata["name"] == DEFAULT and _grows(cidr["spec"]["cidrs"], self._configured) and record_in(view) is None:
             return Result([Intent(Update(SERVICE_CIDRS, {**cidr, "spec": {"cidrs": self._configured}}), ignored_errors=(NotFound,))])
         if not held:
             return Result([writes.with_finalizer(SERVICE_CIDRS, cidr, FINALIZER)])

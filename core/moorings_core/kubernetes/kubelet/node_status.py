@@ -28,7 +28,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.cloud import PROVIDED_IP, UNINITIALIZED
 from moorings_core.ports.cluster import KubeletConfig, Timing
 from moorings_core.ports.errors import AlreadyExists, ApiError, Forbidden, NotFound
-from moorings_core.ports.node import FOLLOWS_SWAPS, MEASURES_VOLUMES, READS_PASSWORDS, RECLAIMED
+from moorings_core.ports.node import FOLLOWS_RANGES, FOLLOWS_SWAPS, MEASURES_VOLUMES, READS_PASSWORDS, RECLAIMED
 from moorings_core.ports.objects import Object, spec_of, status_of, uid_of
 from moorings_core.ports.runtime import Runtime, RuntimeFailure
 
@@ -263,7 +263,7 @@ class NodeStatus:
             "capacity": capacity | reclaimed,
             "allocatable": facts.allocatable() | reclaimed,
             "conditions": await self._conditions(before),
-            "declaredFeatures": sorted((*FEATURES, FOLLOWS_SWAPS, MEASURES_VOLUMES)),
+            "declaredFeatures": sorted((*FEATURES, FOLLOWS_RANGES, FOLLOWS_SWAPS, MEASURES_VOLUMES)),
             "daemonEndpoints": {"kubeletEndpoint": {"Port": facts.port}},
             "nodeInfo": {
                 **machine(),

@@ -9,7 +9,7 @@ import asyncio
 import math
 import time
 from collections import defaultdict
-from collections.abc import AsyncIterator, Callable, Iterator, Sequence
+from collections.abc import AsyncIterator, Callable, Collection, Iterator, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from functools import partial
@@ -220,6 +220,12 @@ class PodWorkers:
             yield
         finally:
             self._starter.is_network_changing = False
+
+    async def rewire(self, uids: Collection[str]) -> None:
+        """Give some pods new sandboxes, and with them new addresses. Raises ApiError, RuntimeFailure."""
+        await self.pods.synced()
+        for uid in uids:
+            await self._unwire(uid)
 
     async def _unwire(self, uid: str) -> None:
         pod = self._by_uid.get(uid)

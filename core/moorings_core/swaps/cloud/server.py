@@ -12,14 +12,15 @@ from functools import partial
 from moorings_core.base.supervise import ChangingComponents, Run, supervise
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config.backend_calls import await_backend
-from moorings_core.config.cloud_choice import LEAVING, CloudChoice, read_choice, written_list
+from moorings_core.config.cloud_choice import LEAVING, read_choice, written_list
 from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.config.parameters import is_routed_outside
+from moorings_core.config.range_record import with_record
 from moorings_core.ports.backend import Component
 from moorings_core.ports.cloud import OwnsResources
 from moorings_core.ports.cluster import CloudConfig, NetworkConfig
 from moorings_core.ports.errors import Conflict
-from moorings_core.ports.objects import resource_version_of
+from moorings_core.ports.objects import Object, resource_version_of
 from moorings_core.ports.server import ServerContext
 from moorings_core.swaps.directives import Stage
 from moorings_core.swaps.follower import Assignment, SwapFollower
@@ -54,7 +55,7 @@ class ServerClouds:
                     assignment = await cloud.assignment()
                     pod_network = self._network(await network.assignment())
                     if not cloud.changed.is_set():  # otherwise the annotations are newer than the assignment
-                        await components.keep(self._wanted(read_choice(cloud.config_map), assignment, pod_network))
+                        await components.keep(self._wanted(cloud.config_map, assignment, pod_network))
                     await cloud.changed.wait()  # both followers share one watch
         finally:
             await components.keep({})
@@ -65,11 +66,14 @@ class ServerClouds:
         networks = [replace(self._context.config.network, backend=choice.backend, parameters=choice.parameters) for choice in choices]
         return max(networks, key=is_routed_outside)
 
-    def _wanted(self, choice: CloudChoice, assignment: Assignment, network: NetworkConfig) -> dict[Hashable, Run]:
+    def _wanted(self, config_map: Object | None, assignment: Assignment, network: NetworkConfig) -> dict[Hashable, Run]:
+        choice = read_choice(config_map)
         in_use = with_passwords(choice.in_use, assignment) if choice.in_use else self._context.config.cloud
-        context = ServerContext(self._client, replace(self._context.config, network=network, cloud=in_use))
+        config = with_record(replace(self._context.config, network=network, cloud=in_use), config_map)
+        context = ServerContext(self._client, config)
         work: dict[Hashable, Run] = {}
-        work[identity(in_use), is_routed_outside(network)] = partial(run_cloud, context, in_use, partial(self._elect, LEASE))
+        key = identity(in_use), is_routed_outside(network), config.network.pod_cidrs, config.services.cidrs
+        work[key] = partial(run_cloud, context, in_use, partial(self._elect, LEASE))
         for cloud in (with_passwords(cloud, assignment) for cloud in choice.leaving):
             elect = partial(self._elect, f"{LEASE}-{cloud.backend}")
             if assignment.stage in (None, Stage.RETIRE, Stage.DISCARD):

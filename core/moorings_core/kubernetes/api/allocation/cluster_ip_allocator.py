@@ -12,6 +12,8 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from moorings_core.base.addresses import family_of
 from moorings_core.base.scheme.schema import named
+from moorings_core.config import cluster_map
+from moorings_core.config.range_record import recorded_ranges
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache, put_record, store_key
 from moorings_core.kubernetes.api.encoding.codec import now
 from moorings_core.kubernetes.api.server_side_apply import update_tracking
@@ -50,7 +52,9 @@ class ClusterIPAllocator:
     @property
     def families(self) -> list[str]:
         """The cluster's families, the first one first."""
-        return list(dict.fromkeys(family_of(cidr) for cidr in self._configured))
+        stored = self._cache.collection("", "configmaps").get(Key(cluster_map.NAMESPACE, cluster_map.NAME))
+        record = recorded_ranges(stored.object if stored else None)
+        return list(dict.fromkeys(family_of(cidr) for cidr in (record.services if record else self._configured)))
 
     def claim(self, asked: str, *, dry_run: bool) -> str:
         """Allocate a requested address; return it in canonical form. Raises AddressError."""

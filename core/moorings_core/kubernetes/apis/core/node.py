@@ -19,6 +19,7 @@ from moorings_core.base.scheme.warnings.addresses import cidr
 from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.strategy import Strategy
 from moorings_core.ports.objects import Object, condition_of, labels_of, spec_of, status_of
+from moorings_core.ports.ranges import routed_ranges, standby_ranges
 
 SPEC = Path("spec")
 _NODE_FACTS = (
@@ -97,6 +98,11 @@ def _pod_cidrs(given: list[str]) -> list[FieldError]:
     return found
 
 
+def _exchanges_standby_ranges(new: Object, old: Object) -> bool:
+    """Whether ranges only change places between spec.podCIDRs and the standby ones, so that all routes stay. Upstream has none."""
+    return bool(standby_ranges(new) or standby_ranges(old)) and set(routed_ranges(new)) == set(routed_ranges(old))
+
+
 def validate_update(new: Object, old: Object) -> list[FieldError]:
     after, before, status = spec_of(new), spec_of(old), status_of(new)
     addresses = status.get("addresses") or []
@@ -104,6 +110,8 @@ def validate_update(new: Object, old: Object) -> list[FieldError]:
     found = [duplicate(Path("status.addresses").at(i), _address(a)) for i, a in enumerate(addresses) if i in again]
     text = 'node updates may not change podCIDR except from "" to valid'
     had, has = before.get("podCIDRs") or [], after.get("podCIDRs") or []
+    if _exchanges_standby_ranges(new, old):
+        had = []
     if had and len(had) != len(has):
         found.append(forbidden(POD_CIDRS, text))
     elif had:

@@ -16,7 +16,8 @@ from moorings_core.kubernetes.api.access.node_view import MutableFields, NodeVie
 from moorings_core.ports import dns
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.network import CLAIMS, RANGES
-from moorings_core.ports.objects import Object, owner_references_of, spec_of, status_of, uid_of
+from moorings_core.ports.objects import Object, annotation_of, owner_references_of, spec_of, status_of, uid_of
+from moorings_core.ports.ranges import STANDBY_RANGES
 
 SYSTEM = "kube-system"
 ELECTED = "moorings.dev/service"
@@ -95,6 +96,8 @@ def announced_ranges(view: NodeView, new: Object, old: Object) -> str:
     for field in ("podCIDR", "podCIDRs"):
         if spec_of(new).get(field) != spec_of(old).get(field):
             return f"is not allowed to modify spec.{field}"
+    if annotation_of(new, STANDBY_RANGES) != (annotation_of(old, STANDBY_RANGES) if old else ""):
+        return f"is not allowed to modify the annotation {STANDBY_RANGES}"
     return ""
 
 
