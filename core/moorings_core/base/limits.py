@@ -248,6 +248,8 @@ MAX_REVOKED_GRANTS = 500
 """The latest revocations, which nodes keep for a restore"""
 MAX_PROBED_ADDRESSES = 1000
 """Addresses and routes that a swap verifies from outside"""
+MAX_CLUSTER_RANGES = 32
+"""Entries of network.podCIDRs, and of services.CIDRs, after a swap"""
 MAX_SWAP_CHOICE_BYTES = 32 * 1024
 """Parameters and settings of a BackendSwap as JSON: two swaps with two choices each have to fit into annotations"""
 MAX_EGRESS_ADDRESSES = 256

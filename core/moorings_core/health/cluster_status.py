@@ -26,7 +26,7 @@ BACKUP = "moorings_backup_last_success_timestamp_seconds"
 LAYOUT = Layout(
     columns=("{verdict} {area:12}", "{text}"),
     keys={"area": "area", "text": "text", "advice": "advice", "topic": "topic"},
-    words={Verdict.OK: " ", Verdict.FAILED: "!"},
+    words={Verdict.OK: " ", Verdict.WARNING: "?", Verdict.FAILED: "!"},
 )
 
 

@@ -45,6 +45,7 @@ class Snapshot:
     backups: Sequence[Object]
     schedules: Sequence[Object]
     repositories: Sequence[Object]
+    service_cidrs: Sequence[Object] = ()
 
     @classmethod
     async def read(cls, client: Client) -> Snapshot:
@@ -70,6 +71,7 @@ class Snapshot:
             backups=await _list(client, resources.VOLUME_BACKUPS),
             schedules=await _list(client, resources.BACKUP_SCHEDULES),
             repositories=await _list(client, resources.BACKUP_REPOSITORIES),
+            service_cidrs=await _list(client, resources.SERVICE_CIDRS),
         )
 
 

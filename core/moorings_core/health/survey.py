@@ -26,6 +26,7 @@ from . import cluster_findings as findings
 from .backup_findings import volume_backups
 from .cluster_backup_findings import cluster_backups
 from .driver_findings import failing_calls
+from .range_findings import pod_ranges, service_ranges
 from .snapshot import Snapshot
 from .swap_findings import failed_swaps, rolled_back_swaps
 from .volume_findings import stranded_volumes, volume_moves
@@ -58,6 +59,7 @@ def _judge(config_map: Object, snapshot: Snapshot, record: BackupRecord, server:
     config, file_findings, is_lab = _parse(config_map["data"][cluster_map.FILE])
     store = json.loads(annotation_of(config_map, IN_USE) or "{}")
     real = parse_labels(REAL_NODES)
+    nodes = [node for node in snapshot.nodes if real.matches(labels_of(node))]
     store_backups = list(findings.backups(config.server.backups, server.newest_backup, server.address, now, required=not is_lab))
     if server.newest_backup is None and config.server.cluster_backups.to:
         store_backups = []  # those of the whole cluster include it
@@ -65,7 +67,9 @@ def _judge(config_map: Object, snapshot: Snapshot, record: BackupRecord, server:
         *findings.servers(snapshot.server_leases, now, expected=0 if is_lab else server_count(config.machines)),
         *findings.api_services(snapshot.api_services),
         *findings.store(store.get("backend", config.server.store.backend), server.readiness, server.address),
-        *findings.nodes([node for node in snapshot.nodes if real.matches(labels_of(node))]),
+        *findings.nodes(nodes),
+        *pod_ranges(config.network, nodes, config.services.cidrs),
+        *service_ranges(snapshot.service_cidrs, snapshot.services),
         *findings.certificates(server.certificate_ends, snapshot.certificate_events, server.address, now),
         *failed_swaps(snapshot),
         *rolled_back_swaps(snapshot),

@@ -17,6 +17,11 @@ from moorings_core.config.yaml_reader import parse_document
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object
 
+RANGES = "ranges"
+"""Swapped like a port, although no backend implements it: its fields are in two sections, and change together"""
+POD_CIDRS = "podCIDRs"
+SERVICE_CIDRS = "CIDRs"
+RANGE_SECTIONS = {POD_CIDRS: "network", SERVICE_CIDRS: "services"}
 PATHS = {
     "network": ("network",),
     "services": ("services",),
@@ -25,12 +30,14 @@ PATHS = {
     "cloud": ("cloud",),
     "gateway": ("gateway",),
     "store": ("server", "store"),
+    RANGES: (RANGES,),
 }
 """The ports, and where the cluster file has them"""
 SETTINGS = {
     "network": ("mtu", "swapTo"),
     "dns": ("upstreams", "resolvConf", "allowQueriesFrom", "allowMetricsFrom", "stubDomains", "hosts", "rewrites"),
     "storage": ("default",),
+    RANGES: tuple(RANGE_SECTIONS),
 }
 """The fields beside `backend` and `parameters` that a swap may change"""
 
@@ -65,6 +72,8 @@ class Section:
 
     def read(self, text: str) -> Choice:
         """Return what a cluster file chooses here. Raises ConfigError."""
+        if self.port == RANGES:
+            return _read_ranges(text)
         fields = self._fields(deepcopy(_tree(text)))
         settings = {name: fields[name] for name in SETTINGS.get(self.port, ()) if not _is_default(name, fields.get(name))}
         return Choice(fields.get("backend") or self._default_backend(), fields.get("parameters") or {}, settings)
@@ -72,6 +81,8 @@ class Section:
     def write(self, text: str, choice: Choice) -> str:
         """Return the cluster file with another choice here; comments are lost. Raises ConfigError."""
         tree = deepcopy(_tree(text))
+        if self.port == RANGES:
+            return _write_ranges(tree, choice)
         if self.port == "storage":
             _update_repetitions(tree["storage"], self.name, choice)
         self._put(tree, choice)
@@ -127,6 +138,27 @@ class Section:
 def config_of(text: str) -> ClusterConfig:
     """Read a cluster file whatever is installed here: a backend that a node lacks is its port's problem alone. Raises ConfigError."""
     return parse(parse_document(text, "cluster.yaml"))
+
+
+def _read_ranges(text: str) -> Choice:
+    """Defaults are spelled out, so that a file which omits a range equals one that names the same."""
+    pods, services = _ranges(text)
+    return Choice(RANGES, settings={POD_CIDRS: list(pods), SERVICE_CIDRS: list(services)})
+
+
+@lru_cache(maxsize=2)
+def _ranges(text: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    config = config_of(text)
+    return config.network.pod_cidrs, config.services.cidrs
+
+
+def _write_ranges(tree: Object, choice: Choice) -> str:
+    for name, section in RANGE_SECTIONS.items():
+        fields = tree[section] = dict(tree.get(section) or {})
+        fields.pop(name, None)
+        if name in choice.settings:
+            fields[name] = deepcopy(choice.settings[name])
+    return yaml.safe_dump(tree, sort_keys=False)
 
 
 def _update_repetitions(entries: list[Object], name: str, choice: Choice) -> None:

@@ -27,7 +27,7 @@ from moorings_core.ports.parameters import Capability
 from moorings_core.ports.simulation import REAL_NODES
 
 from .backend_swap import Spec, section_of
-from .choice import Choice, Section, config_of
+from .choice import RANGES, Choice, Section, config_of
 from .cloud.address_users import GATEWAY_GROUP, GATEWAYS, with_routes
 from .directives import runs_port
 from .dns.forecast import forecast as dns_forecast
@@ -48,6 +48,10 @@ async def forecast(client: Client, spec: Spec, source: Choice, target: Choice) -
         from .storage.forecast import forecast as storage_forecast  # it imports the volume controllers
 
         return await storage_forecast(client, spec, source, target)
+    if port == RANGES:
+        from .ranges.forecast import forecast as ranges_forecast  # it imports the drain and the API's leases
+
+        return await ranges_forecast(client, source, target)
     if port == "dns":
         return await dns_forecast(client, source, target)
     if port == "store":

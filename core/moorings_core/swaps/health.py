@@ -11,7 +11,7 @@ from moorings_core.ports.losses import Loss, LossKind, Waiver
 
 from .run import SwapRun
 
-TRAFFIC_PORTS = ("network", "services", "dns")
+TRAFFIC_PORTS = ("network", "services", "dns", "ranges")
 """A fault in these shows only when the pods' probes fail"""
 BASELINE = "healthBaseline"
 PROBE_SECONDS = "probeSeconds"

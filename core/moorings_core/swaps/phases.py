@@ -26,7 +26,7 @@ from moorings_core.ports.simulation import REAL_NODES
 
 from . import health, passwords, stored_file
 from .backend_swap import CANCELLED, STEP_FAILED, TIMED_OUT, Phase, Status, SwapFailed, section_of, target_of
-from .choice import SETTINGS, Choice, Section
+from .choice import RANGES, SETTINGS, Choice, Section
 from .cloud import announcements
 from .directives import annotation
 from .forecast import forecast
@@ -105,7 +105,8 @@ class SwapLeader:
         await outside.confirm_entrances(run)
         if self._section.port not in DATA_PORTS:
             await health.await_probes(run)
-            await health.confirm_health(run, f"the switch to {run.target.backend}")
+            target = "the new ranges" if self._section.port == RANGES else run.target.backend
+            await health.confirm_health(run, f"the switch to {target}")
 
     async def _retire(self, run: SwapRun) -> None:
         await self._steps.retire(run)
@@ -253,6 +254,8 @@ def checked_target(section: Section, text: str, target: Choice) -> Choice:
     """
     if len(json.dumps(target.to_json())) > MAX_SWAP_CHOICE_BYTES:
         raise SwapFailed(f"parameters and settings of {section} may have at most {MAX_SWAP_CHOICE_BYTES} bytes")
+    if section.port == RANGES and (target.parameters or target.backend != RANGES):
+        raise SwapFailed("ranges have neither a backend nor parameters: give podCIDRs and CIDRs in spec.settings")
     allowed = SETTINGS.get(section.port, ())
     if unknown := sorted(target.settings.keys() - set(allowed)):
         raise SwapFailed(f"a swap can't change {section}.{unknown[0]}; its settings are: {', '.join(allowed) or 'none'}")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
@@ -20,15 +21,16 @@ from moorings_core.ports.losses import Loss, Waiver
 from moorings_core.ports.simulation import REAL_NODES
 
 from .backend_swap import TIMED_OUT, Phase, Spec, Status, section_of, target_of, waivers_of
-from .choice import PATHS, Choice, Section, config_of
+from .choice import PATHS, RANGES, Choice, Section, config_of
 from .forecast import drains_nodes, forecast
+from .ranges.change import RangeChange, ranges_of
 from .requests import SwapRefused, create_swap, delete_dry_run, watch_swap
 from .shown_plan import ShownPlan
 from .starting_point import has_queue, starting_file
 from .stored_file import read_file
 from .swapping import SwapProgress
 
-NODE_PORTS = ("network", "services", "dns")
+NODE_PORTS = ("network", "services", "dns", RANGES)
 TRIED_PORTS = ("dns", "cloud", "storage")
 """Those with losses that only a dry run finds"""
 
@@ -113,6 +115,8 @@ async def _in_use(client: Client, section: Section, source: Choice, target: Choi
 def _outline(spec: Spec, text: str, source: Choice, target: Choice) -> SwapStep:
     section = section_of(spec)
     changes = changed_fields(config_of(text), config_of(section.write(text, target)))
+    if section.port == RANGES:
+        return _range_outline(spec, changes, RangeChange(ranges_of(source), ranges_of(target)))
     own = [change for change in changes if change.path not in (str(section), f"{section}.backend")]
     fields = [str(_with_defaults(change, section, source, target)) for change in own]
     change = f"{source.backend or 'nothing'} -> {target.backend or 'nothing'}"
@@ -124,6 +128,12 @@ def _outline(spec: Spec, text: str, source: Choice, target: Choice) -> SwapStep:
     elif section.port == "storage" and source.backend and target.backend:
         method = Method.MOVE
     return SwapStep(str(section), change, method, notes=fields, waivers=waivers_of(spec), error=SwapRefused, spec=spec)
+
+
+def _range_outline(spec: Spec, changes: Sequence[Change], ranges: RangeChange) -> SwapStep:
+    method = Method.DRAIN if ranges.moves_pods(()) else Method.LIVE
+    notes = [str(change) for change in changes]
+    return SwapStep(RANGES, "change" if changes else "confirm", method, notes=notes, waivers=waivers_of(spec), error=SwapRefused, spec=spec)
 
 
 def _with_defaults(change: Change, section: Section, source: Choice, target: Choice) -> Change:

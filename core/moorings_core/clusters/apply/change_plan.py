@@ -5,12 +5,12 @@ from collections.abc import Collection, Mapping, Sequence
 from enum import IntEnum
 from typing import NamedTuple
 
-from moorings_core.clusters.restarts.settings import OF_AGENTS, OF_SERVERS, is_within
+from moorings_core.clusters.restarts.settings import OF_AGENTS, OF_SERVERS, RANGE_FIELDS, is_within
 from moorings_core.config.diff import Change, changed_fields
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.topology import MAIN_SWITCH
-from moorings_core.swaps.choice import PATHS, SETTINGS, Section
+from moorings_core.swaps.choice import PATHS, RANGES, SETTINGS, Section
 
 
 class ApplyMethod(IntEnum):
@@ -53,8 +53,8 @@ NEW_LAB = "only in a new lab: `moorings down {lab}`, then `moorings up -f FILE`"
 NEW_CLUSTER = "only in a new cluster"
 FIXED = (
     (r"metadata\.name|server\.port", "certificates and kubeconfigs have it"),
-    (r"network\.(podCIDRs|nodePrefix|allocateNodeCIDRs)", "nodes and pods have their addresses from it"),
-    (r"services\.(CIDRs|nodePorts)", "Services have their addresses and ports from it"),
+    (r"network\.(nodePrefix|allocateNodeCIDRs)", "nodes and pods have their addresses from it"),
+    (r"services\.nodePorts", "Services have their ports from it"),
     (r"services\.dns\.domain", "running pods have it in their resolv.conf"),
     (r"runtime\.backend", "running containers belong to the runtime"),
     (r"lab\.simulation\.podCIDRs", "simulated nodes and pods have their addresses from it"),
@@ -94,6 +94,9 @@ def plan(old: ClusterConfig, new: ClusterConfig, lab: str, present: Collection[s
 
 
 def _without_restart(step: PlannedChange, lab: str) -> PlannedChange:
+    if is_within(step.change.path, RANGE_FIELDS):
+        reason = "upstream's API server never changes a Node's podCIDRs, and takes the cluster's ranges from its flags"
+        return PlannedChange(step.change, ApplyMethod.NEVER, f"{NEW_LAB.format(lab=lab)} ({reason})")
     if step.method not in RESTARTS:
         return step
     return PlannedChange(step.change, ApplyMethod.NEVER, f"{NEW_LAB.format(lab=lab)} (only moorings' core restarts with new settings)")
@@ -103,6 +106,8 @@ def swapped_section(path: str) -> Section | None:
     """Return the section whose swap changes a field; None if no swap does."""
     if entry := re.match(r"storage\[([^]]+)\]", path):
         return Section("storage", entry[1])
+    if is_within(path, RANGE_FIELDS):
+        return Section(RANGES)
     for section in map(Section, PATHS):
         if is_within(path, [f"{section}.{name}" for name in ("backend", "parameters", *SETTINGS.get(section.port, ()))]):
             return section

@@ -81,7 +81,7 @@ def new_default_class(stored: ClusterConfig, wanted: ClusterConfig) -> list[str]
 
 def _rank(section: Section, stored: ClusterConfig, wanted: ClusterConfig) -> tuple[int, int, str]:
     """A cloud comes before the network and the gateway, which may need it, and goes after them. Storage, which is slow, is last."""
-    users = ["network", "services", "dns", "gateway"]
+    users = ["network", "services", "dns", "gateway", "ranges"]
     ports = ["store", *([*users, "cloud"] if wanted.cloud.backend == "none" else ["cloud", *users]), "storage"]
     # A new default comes first, so that there always is one. Removals follow the classes that replace them.
     classes = [*new_default_class(stored, wanted), *(entry.name for entry in wanted.storage), section.name]

@@ -19,11 +19,11 @@ from moorings_core.config import load_text, read_stored
 from moorings_core.kubernetes.store import active_store
 from moorings_core.ports.errors import MooringsError
 
-from .settings import OF_SERVERS, Settings, config_of, differing, settings_of, with_settings
+from .settings import OF_SERVERS, RANGE_FIELDS, Settings, config_of, differing, settings_of, with_settings
 
 log = get_logger(__name__)
 FILE = "applied-settings.yaml"
-UNCHECKED = ("metadata", "server.port", "network.podCIDRs", "services.CIDRs")
+UNCHECKED = ("metadata", "server.port", *RANGE_FIELDS)
 """What else a server reads from --config as it starts; a failed trial would not undo it"""
 
 
@@ -73,6 +73,8 @@ class AppliedSettings:
         config = load_text(own, str(self._config_file))
         running = config_of(self.text)
         edits = differing(running, config, UNCHECKED)
+        if not differing(config_of(stored), config, RANGE_FIELDS):  # --config has caught up with a swap of the ranges
+            edits = [path for path in edits if path not in RANGE_FIELDS]
         if active_store.load(self._data, running.server.store) != active_store.load(self._data, config.server.store):
             edits.append("server.store")
         if edits:

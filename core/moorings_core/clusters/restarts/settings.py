@@ -21,6 +21,8 @@ OF_SERVERS = (
     "lab.simulated",
     "lab.simulation",
 )
+RANGE_FIELDS = ("network.podCIDRs", "services.CIDRs")
+"""A swap changes them, and its record then counts in place of a server's own file"""
 WRITTEN_IN = {"lab.simulated": "lab.nodes"}
 """Sections that have another path in the file than in a diff"""
 Settings = Mapping[str, object]

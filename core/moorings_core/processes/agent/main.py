@@ -37,6 +37,7 @@ from moorings_core.config.addons import on_nodes, run_addon
 from moorings_core.config.backends import BrokenBackend, create
 from moorings_core.config.parameters import declaration
 from moorings_core.config.passwords import insert_passwords
+from moorings_core.config.range_record import recorded_ranges
 from moorings_core.config.resolv_conf import read_resolv_conf, upstream_resolv_conf
 from moorings_core.kernel import malloc_trim
 from moorings_core.kubernetes.csi_sidecars.driver_assignment import DriverAssignment
@@ -68,12 +69,14 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.node import NodeContext
+from moorings_core.ports.ranges import ClusterRanges, RangeFeed
 from moorings_core.ports.runtime import Features, Runtime, RuntimeContext, RuntimeFailure
 from moorings_core.ports.sites import SITE
 from moorings_core.swaps.cloud.node import NodeClouds
 from moorings_core.swaps.dns.node import DnsSwap
 from moorings_core.swaps.gateway.node import GatewaySwap
 from moorings_core.swaps.network.handover_node import NodeNetwork
+from moorings_core.swaps.ranges.node import NodeRanges
 from moorings_core.swaps.services.node import ProxySwap
 from moorings_core.swaps.storage.node import StorageDrivers
 from moorings_core.volumes.mover.mover_pods import MoverPods
@@ -153,12 +156,12 @@ async def run_agent(options: AgentOptions) -> None:
 
 async def _run_with(client: HttpClient, options: AgentOptions) -> None:
     async with safeguards.held(options.run):
-        config = await read_config(client)
+        config, ranges = await _read_cluster(client)
         runtime_context = RuntimeContext(options.runtime_socket, (os.cpu_count() or 1) / config.lab.crowd, config.lab.is_crowded)
         runtime = create("runtime", config.runtime.backend, runtime_context, config.runtime.parameters)
         features = await _wait_for_runtime(runtime, config.kubelet.registry_mirrors)
     places = options.root, options.run, options.cgroup, features.cni, options.kubelet
-    context = NodeContext(options.node_name, options.addresses, client, config, *places)
+    context = NodeContext(options.node_name, options.addresses, client, config, *places, RangeFeed(ranges))
     agent = Agent(options, config, client, runtime, features, context)
     await agent.run()
 
@@ -184,12 +187,16 @@ def _show_logs(root: Path) -> None:
 
 async def read_config(client: Client) -> ClusterConfig:
     """Return the cluster's configuration, as soon as the API gives it."""
+    return (await _read_cluster(client))[0]
+
+
+async def _read_cluster(client: Client) -> tuple[ClusterConfig, ClusterRanges | None]:
     waiting = RepeatFilter(log.info)
     while True:
         try:
             found = await client.get(CONFIG_MAPS, cluster_map.NAME, cluster_map.NAMESPACE)
             text = insert_passwords(found["data"][cluster_map.FILE], await read_passwords(client))
-            return load_text(text, "configmap kube-system/moorings")
+            return load_text(text, "configmap kube-system/moorings"), recorded_ranges(found)
         except (ApiError, OSError, TimeoutError) as error:
             waiting("waiting for the API", error=str(error))
             await asyncio.sleep(WAIT_SECONDS)
@@ -302,6 +309,7 @@ class Agent:
         }
         context = self._context
         found["proxy"] = ProxySwap(context).run
+        found["ranges"] = NodeRanges(context, self._network.own_network, self._pods.rewire).run
         found["dns"] = self._dns.run
         found["storage"] = StorageDrivers(context, self._plugins).run
         found["volume moves"] = self._movers.run

@@ -3,6 +3,7 @@
 from moorings_core.swaps.dns.steps import DnsSteps
 from moorings_core.swaps.gateway.steps import GatewaySteps
 from moorings_core.swaps.network.dispatch import AnyNetworkSteps
+from moorings_core.swaps.ranges.steps import RangeSteps
 from moorings_core.swaps.services.steps import ServicesSteps
 from moorings_core.swaps.steps import Steps
 from moorings_core.swaps.storage.steps import StorageSteps
@@ -16,4 +17,5 @@ def port_steps() -> dict[str, Steps]:
         "dns": DnsSteps(),
         "storage": StorageSteps(),
         "gateway": GatewaySteps(),
+        "ranges": RangeSteps(),
     }

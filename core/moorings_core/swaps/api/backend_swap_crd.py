@@ -7,7 +7,7 @@ from moorings_core.kubernetes.api.apiextensions.snapshot_crds import BOOLEAN, IN
 from moorings_core.ports.objects import Object, Resource
 from moorings_core.volumes.api.volume_move_crd import NAME, about
 
-PORTS = ["network", "services", "dns", "storage", "cloud", "gateway", "store"]
+PORTS = ["network", "services", "dns", "storage", "cloud", "gateway", "store", "ranges"]
 PHASES = "Pending Checking Preparing Switching Verifying Retiring RollingBack Completed Refused RolledBack Failed"
 TREE: Object = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
 SECONDS: Object = {"type": "number", "minimum": 0, "maximum": 365 * 86400}
@@ -36,7 +36,7 @@ def _spec() -> Object:
     options = {
         "drainSeconds": about(
             SECONDS,
-            "Cloud, gateway, DNS: how long the old addresses or ports still serve. External network: the limit for draining one node.",
+            "Cloud, gateway, DNS: how long the old addresses or ports still serve. External network, ranges: the limit for one node.",
         ),
         "force": about(BOOLEAN, "Network, services, DNS: all of the port's skip and allow options. Storage: the same as allowUnownedPods."),
         "keepSeconds": about(INTEGER | {"minimum": 0, "maximum": 1 << 32}, "Storage: how long the old volumes are kept."),
@@ -45,7 +45,7 @@ def _spec() -> Object:
         "remove": about(BOOLEAN, "Storage: the class is removed."),
         "skipProbes": about(BOOLEAN, "Don't send test traffic through the new backend. Storage and the store have none."),
         "skipHealthCheck": about(BOOLEAN, "Don't wait until the workloads are as healthy as before the swap."),
-        "allowUnownedPods": about(BOOLEAN, "Storage, external network: also restart pods that have no controller."),
+        "allowUnownedPods": about(BOOLEAN, "Storage, ranges, external network: also restart pods that have no controller."),
         "allowPartition": about(BOOLEAN, "External network: moved and unmoved pods need not reach each other during the swap."),
         "allowDnsLoss": about(BOOLEAN, "DNS: continue even if network policies keep pods from the new server."),
         "allowDataLoss": about(BOOLEAN, "Continue even if data is destroyed."),

@@ -27,7 +27,7 @@ from moorings_core.swaps.follower import Assignment, SwapFollower
 from moorings_core.swaps.node_loop import cancel_tasks
 
 from .handover import MISSING, bridged_peers, involves_external, is_external, is_mixed
-from .node import NetworkSwap
+from .node import NetworkSwap, with_present_ranges
 
 MARKER = "external-network"
 """A file in the node's directory while the foreign plugin wires its pods"""
@@ -68,6 +68,11 @@ class NodeNetwork:
         self._marker = context.root / MARKER
         self._component: Callable[[], object] = lambda: None
         """Returns the component that wires pods, or None until one is chosen"""
+        self._own: NetworkSwap | None = None
+
+    def own_network(self) -> NetworkSwap | None:
+        """Return the network of moorings while it runs alone."""
+        return self._own if self._own and self._wiring.key is NetworkSwap else None
 
     def is_serving(self) -> bool:
         """Whether pods can be wired, as far as the agent knows. Only the runtime knows that of a foreign plugin."""
@@ -124,7 +129,7 @@ class NodeNetwork:
             return False
         if self._wiring.key is not NetworkSwap:
             await self._routing.set()
-            swap = NetworkSwap(self._context_with(assignment, assignment.active))
+            swap = self._own = NetworkSwap(self._context_with(assignment, assignment.active))
             self._component = lambda: swap.component
             await self._wiring.set(NetworkSwap, swap.run)
         return True
@@ -205,7 +210,8 @@ class NodeNetwork:
                     backend.check(choice.parameters)
 
     def _context_with(self, assignment: Assignment, choice: Choice) -> NodeContext:
-        return replace(self._context, config=replace(self._context.config, network=assignment.config(choice).network))
+        network = with_present_ranges(assignment.config(choice).network, self._context)
+        return replace(self._context, config=replace(self._context.config, network=network))
 
     def _yielding(self, context: NodeContext) -> YieldingNetwork:
         config = context.config.network

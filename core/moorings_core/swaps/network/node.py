@@ -15,8 +15,9 @@ from moorings_core.network.transport_keeper import TransportKeeper, create_trans
 from moorings_core.ports.backend import Preflight
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.errors import reason_of
-from moorings_core.ports.network import NetworkBackend, NetworkError, ReconfigurableNetwork, StandbyTransport
+from moorings_core.ports.network import NetworkBackend, NetworkError, ReconfigurableNetwork, StandbyTransport, Transport
 from moorings_core.ports.node import NodeComponent, NodeContext
+from moorings_core.ports.objects import resource_version_of
 from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.directives import Directive, Report, Stage
 from moorings_core.swaps.follower import Assignment, SwapFollower
@@ -24,6 +25,8 @@ from moorings_core.swaps.follower import Assignment, SwapFollower
 from .handover import involves_external
 from .probe_results import ROUND, UNPROBED
 from .probes import Probes
+
+POLL_SECONDS = 0.05
 
 
 class NetworkSwap:
@@ -39,6 +42,8 @@ class NetworkSwap:
         self._configs: dict[str, NetworkConfig] = {}
         self._text = ""
         self._stage_started = 0.0
+        self.has_transport = False
+        self._choice: tuple[NetworkConfig, NetworkConfig | None] = self._initial, None
 
     async def run(self) -> None:
         """Wire pods and follow the configuration until cancelled. Raises UnknownBackend, and what the component raises."""
@@ -46,7 +51,9 @@ class NetworkSwap:
         self.component = component = backend.create(self._context, self._initial.parameters)
         self._pods = component if isinstance(component, ReconfigurableNetwork) else None
         self._keeper = TransportKeeper(self._context, self._pods)
-        self._keeper.choose(self._initial)
+        self._choice = self._initial, None
+        self._pass_choice()
+        self.has_transport = isinstance(backend, NetworkBackend)
         self._probes = Probes(self._context, self._keeper)
         self._is_chosen.clear()
         async with SwapFollower(self._context.client, "network", self._context.name) as follower, asyncio.TaskGroup() as tasks:
@@ -54,8 +61,37 @@ class NetworkSwap:
             if isinstance(backend, NetworkBackend):
                 tasks.create_task(self._keep_transports())
                 tasks.create_task(self._follow(follower))
+                tasks.create_task(self._context.ranges.follow("network", self._adopt_ranges))
             else:
                 tasks.create_task(self._refuse_swaps(follower))
+
+    @property
+    def is_starting(self) -> bool:
+        """Whether the methods below have to wait."""
+        return self.component is None or (self.has_transport and not self._keeper.has_started)
+
+    async def settle(self, version: int) -> None:
+        """Wait until pods and transports follow the Nodes as of a resource version. Raises NetworkError."""
+        while all(int(resource_version_of(node)) < version for node in self._keeper.nodes.items.values()):
+            await asyncio.sleep(POLL_SECONDS)
+        self._stage_started = time.monotonic()
+        await self._keeper.refresh()
+        while not self._has_settled(self._choice[0]):
+            await asyncio.sleep(POLL_SECONDS)
+
+    def transport(self) -> Transport:
+        """Return a new instance of the active transport."""
+        return create_transport(self._context, with_present_ranges(self._choice[0], self._context))
+
+    async def pod_mtu(self) -> int:
+        """Return the pods' MTU. Raises NetworkError."""
+        if self._pods is None:
+            raise NetworkError(f"{self._initial.backend} does not tell its pods' MTU")
+        return await _pod_mtu(self._pods, self._choice[0])
+
+    def new_probes(self, context: NodeContext) -> Probes:
+        """Return probes for a swap of something else than the network. Only one swap at a time may open any."""
+        return Probes(context, self._keeper)
 
     async def _keep_transports(self) -> None:
         """Start only with the present choice, or the standby of a running swap would be removed. Upstream's API server has none."""
@@ -108,8 +144,16 @@ class NetworkSwap:
 
     def _choose(self, assignment: Assignment) -> None:
         standby = self._config(assignment, assignment.standby) if assignment.standby else None
-        self._keeper.choose(self._config(assignment, assignment.active), standby)
+        self._choice = self._config(assignment, assignment.active), standby
+        self._pass_choice()
         self._is_chosen.set()
+
+    async def _adopt_ranges(self) -> None:
+        self._pass_choice()
+
+    def _pass_choice(self) -> None:
+        active, standby = self._choice
+        self._keeper.choose(with_present_ranges(active, self._context), standby and with_present_ranges(standby, self._context))
 
     def _config(self, assignment: Assignment, choice: Choice) -> NetworkConfig:
         if assignment.text != self._text or assignment.directive is None:
@@ -165,6 +209,11 @@ class NetworkSwap:
             if not isinstance(transport, StandbyTransport) or time.monotonic() - self._stage_started >= transport.settling_seconds:
                 raise NetworkError(obstacle)
         return self._keeper.has_settled(config.backend)
+
+
+def with_present_ranges(config: NetworkConfig, context: NodeContext) -> NetworkConfig:
+    """Return a configuration with all ranges in which pods may have addresses: the file names only one side of their swap."""
+    return replace(config, pod_cidrs=context.pod_cidrs) if context.ranges.current else config
 
 
 async def _pod_mtu(pods: ReconfigurableNetwork, config: NetworkConfig) -> int:

@@ -18,6 +18,7 @@ from moorings_core.network.transport_calls import CALL_SECONDS
 from moorings_core.network.transport_keeper import TransportKeeper
 from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError, Peer, SpeaksToRouters, StandbyTransport, Transport
 from moorings_core.ports.node import NodeContext
+from moorings_core.ports.ranges import is_within, versions_of
 from moorings_core.swaps.directives import follows_directives
 
 from .probe_results import ProbeResult
@@ -56,14 +57,16 @@ class Probes:
     def __init__(self, context: NodeContext, keeper: TransportKeeper) -> None:
         self._keeper = keeper
         self._baseline_file = context.run / "network-baseline.json"
-        self._ranges = (*context.config.network.pod_cidrs, *context.config.services.cidrs)
+        self._context = context
+        self.tried: Sequence[str] = ()
+        """Probes use a node's ranges within these, where it has any"""
         self._way_out = WayOut(context.run)
         self._pod: ProbePod | None = None
         self._may_have_routes = True
 
     async def open(self) -> ProbePod:
         """Answer other nodes' probes from now on."""
-        addresses = probe_addresses((await self._keeper.peers())[0])
+        addresses = self._addresses((await self._keeper.peers())[0])
         if self._pod is None or self._pod.addresses != addresses:
             self.close()
             self._pod = await asyncio.to_thread(ProbePod, addresses)
@@ -88,7 +91,8 @@ class Probes:
             outcomes = dict.fromkeys(pings, BY_UDP) | {probe: probe not in lost for probe in without_udp}
             own, peers = await self._keeper.peers()
             nodes = [address for node in (own, *peers) for address in node.addresses]
-            await self._way_out.take_baseline(swap, await self.open(), own.pod_cidrs, [*self._ranges, *nodes])
+            inside = [*self._context.pod_cidrs, *self._context.service_cidrs, *nodes]
+            await self._way_out.take_baseline(swap, await self.open(), own.pod_cidrs, inside)
             self._baseline_file.write_text(json.dumps({swap: list(outcomes.items())}))
 
     def forget_baseline(self) -> None:
@@ -137,9 +141,15 @@ class Probes:
 
     def _baseline(self, swap: str) -> dict[Probe, bool | str] | None:
         try:
-            return {Probe(*probe): has_passed for probe, has_passed in json.loads(self._baseline_file.read_text())[swap]}
+            baseline = {Probe(*probe): has_passed for probe, has_passed in json.loads(self._baseline_file.read_text())[swap]}
         except (FileNotFoundError, KeyError, ValueError):
             return None
+        # A new family has to pass wherever the present one does.
+        expected = {probe._replace(version=version): passed for probe, passed in baseline.items() for version in versions_of(self.tried)}
+        return expected | baseline
+
+    def _addresses(self, node: Peer) -> tuple[str, ...]:
+        return probe_addresses(replace(node, pod_cidrs=tuple(sorted(node.pod_cidrs, key=lambda cidr: not is_within(cidr, self.tried)))))
 
     async def _planned(self, swap: str, mtu: int) -> dict[Probe, Ping]:
         baseline = self._baseline(swap) or {}
@@ -159,11 +169,11 @@ class Probes:
 
     def _pings(self, own: Peer, peers: Sequence[Peer], mtu: int) -> dict[Probe, Ping]:
         """A node without a probe pod answers at its own address, which still takes a pod address across in both directions."""
-        versions = {ip_address(address).version for address in probe_addresses(own)}
+        versions = {ip_address(address).version for address in self._addresses(own)}
         return {
             Probe(peer.name, version, is_full_size): Ping(address, mtu if is_full_size else SMALL_BYTES)
             for peer in peers
-            for address in (probe_addresses(peer) if self._has_probe_pod(peer.name) else peer.addresses[:1])
+            for address in (self._addresses(peer) if self._has_probe_pod(peer.name) else peer.addresses[:1])
             if (version := ip_address(address).version) in versions
             for is_full_size in (False, True)
         }

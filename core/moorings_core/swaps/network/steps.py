@@ -116,6 +116,10 @@ class NetworkSteps(Steps):
                 if any(is_ready(run.nodes.get(name) or {}) for name in awaited):
                     break
 
+    def probed_subject(self, run: SwapRun) -> str:
+        """Return what the probes try, for messages."""
+        return run.target.backend
+
     async def _probe(self, run: SwapRun, stage: Stage) -> Mapping[str, ProbeResult]:
         """Repeat rounds until one has no loss. A peer that has not reported the round itself is down, and does not count."""
         started = time.monotonic()
@@ -136,7 +140,7 @@ class NetworkSteps(Steps):
                 advice = f"{ADVICE}; {SKIP_ADVICE}" if isolated else ADVICE
                 if outside.issuperset(losses):
                     advice = f"{OUTSIDE_ADVICE}; {SKIP_ADVICE}"
-                raise SwapFailed(f"pod traffic does not pass over {run.target.backend}: {some(lasting)}. {advice}")
+                raise SwapFailed(f"pod traffic does not pass over {self.probed_subject(run)}: {some(lasting)}. {advice}")
 
 
 async def _absent_nodes_with_pods(run: SwapRun, present: Collection[str]) -> list[str]:

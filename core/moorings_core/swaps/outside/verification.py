@@ -16,7 +16,7 @@ from .entrances import Entrance, given_up, read_entrances
 from .requests import SHORTFALLS, Answer, answers_of
 
 BASELINE = "entrances"
-PORTS = ("network", "services", "gateway", "cloud")
+PORTS = ("network", "services", "gateway", "cloud", "ranges")
 POLL_SECONDS = 0.5
 Baseline = Mapping[str, Mapping[str, int]]
 """The answers, by subject and address"""

@@ -59,7 +59,7 @@ class ServicesSteps(Steps):
             raise SwapFailed(f"neither an API server nor a node has an address in the IP family of Services; {SKIP_ADVICE}")
         reports = await self.on_nodes(run, Stage.VERIFY, {"addresses": addresses})
         if unprobed := [name for name, report in reports.items() if not report.detail.get("probed")]:
-            await on_each(run, unprobed, partial(_probe_from_pod, run, addresses[0]))
+            await on_each(run, unprobed, partial(probe_from_pod, run, addresses[0]))
             await run.note(f"new pods on {some(unprobed)} reached a Service")
 
     async def retire(self, run: SwapRun) -> None:
@@ -88,20 +88,22 @@ class ServicesSteps(Steps):
         return Report() if annotations.get(BACKEND) == backend else None
 
 
-async def _probe_from_pod(run: SwapRun, address: str, node: str) -> None:
+async def probe_from_pod(run: SwapRun, address: str, node: str) -> None:
+    """Raise SwapFailed unless a new pod on a node reaches the probe Service."""
     script = retried(f"timeout 5 nc {shlex.quote(address)} {PORT} </dev/null", "no connection")
     if failure := await script_failure(run, node, script, run.target.backend):
         advice = START_FOREIGN if run.target.backend in EXTERNAL_NAMES else ""
         raise SwapFailed(f"{node}: the new proxy does not serve the probe Service at {address}: {failure}{advice}; {SKIP_ADVICE}")
 
 
-async def create_probe(run: SwapRun) -> list[str]:
+async def create_probe(run: SwapRun, address: str = "") -> list[str]:
     """Create the swap's probe Service, and return its ClusterIPs of the families that have endpoints.
 
-    The old proxy ignores it (ports/proxy: SKIPPED_BY), so a connection to it has passed the new one.
+    The old proxy ignores it (ports/proxy: SKIPPED_BY), so a connection to it has passed the new one. address: its only ClusterIP.
     """
     name = _name(run)
-    spec = {"ipFamilyPolicy": "PreferDualStack", "ports": [{"port": PORT}]}
+    spec: Object = {"clusterIP": address} if address else {"ipFamilyPolicy": "PreferDualStack"}
+    spec["ports"] = [{"port": PORT}]
     with suppress(AlreadyExists):
         await run.client.create(SERVICES, {"metadata": _metadata(run, name, _labels(run)), "spec": spec})
     service = await run.client.get(SERVICES, name, NAMESPACE)

@@ -1,0 +1,182 @@
+"""`moorings apply` adds and replaces pod ranges, and makes a cluster dual-stack, while a Service with two replicas loses no request."""
+
+from contextlib import contextmanager
+from ipaddress import ip_address, ip_network
+from types import SimpleNamespace
+
+import pytest
+
+from moorings_labs.pytest_plugin import temporary_lab
+from tests.e2e.lab import places
+
+from .network_lab import NetworkLab, inside
+from .ranges_lab import NEW, OLD, SERVICES, SHOP, RangesLab, deployment
+from .test_network_routers import peering, router
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(340)]
+NODES = [{"name": "server", "roles": ["server"]}, {"count": 2}]
+PODS6 = "fd70::/56"
+SERVICES6 = "fd96::/112"
+GUARDS = """
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: held}
+spec: {minAvailable: 1, selector: {matchLabels: {app: held}}}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: held}
+spec: {podSelector: {matchLabels: {app: held}}, ingress: [{from: [{podSelector: {matchLabels: {app: client}}}]}]}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: web}
+spec:
+  podSelector: {matchLabels: {app: web}}
+  ingress: [{from: [{podSelector: {}}, {namespaceSelector: {}}, {ipBlock: {cidr: NODES}}]}]
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: by-address}
+spec: {podSelector: {matchLabels: {app: idle}}, ingress: [{from: [{ipBlock: {cidr: 10.64.0.0/16}}]}]}
+"""
+
+
+@contextmanager
+def ranges_lab(request, directory, lab=(), **sections):
+    config = {"storage": [], **sections, "lab": {"nodes": NODES, **dict(lab)}}
+    with temporary_lab(config, request) as cluster:
+        yield RangesLab(cluster, config, directory)
+
+
+def is_in(cidr, addresses):
+    return bool(addresses) and all(ip_address(address) in ip_network(cidr) for address in addresses)
+
+
+def test_a_full_range_is_reported_and_an_added_one_serves_a_new_node_without_a_restart(request, tmp_path):
+    small = "10.64.0.0/23"
+    with ranges_lab(request, tmp_path, network={"backend": "routed", "podCIDRs": [small]}) as net:
+        lab = net.lab
+        net.deploy(SHOP)
+        assert "0 of 2 ranges for nodes are free" in lab.moorings("cluster", "status").stdout
+        assert "which Services use" in net.refusal([small, "10.96.4.0/22"])
+        assert "contains the addresses of the nodes" in net.refusal([small, str(places.layout(lab).subnet)])
+        lab.node("node-2", "ip", "route", "add", "10.71.8.0/24", "dev", "eth0")
+        assert "node-2: 10.71.0.0/16 contains its route to 10.71.8.0/24 on eth0" in net.refusal([small, "10.71.0.0/16"])
+        pods = {pod["metadata"]["uid"] for pod in net.pods()}
+        with net.lossless():
+            with NetworkLab.dropping(net, f"ip saddr {NEW}"):
+                assert f"pod traffic does not pass over {NEW}" in net.apply([small, NEW], check=False)
+            net.uses_only(small)
+            said = net.apply([small, NEW], [SERVICES, "10.97.0.0/24"])
+        assert "passed on 2 paths" in said and "all nodes reached a Service in 10.97.0.0/24" in said
+        net.uses_only(small)
+        assert {pod["metadata"]["uid"] for pod in net.pods()} == pods
+        assert "are free" not in lab.moorings("cluster", "status").stdout
+        assert "already matches" in net.apply([small, NEW], [SERVICES, "10.97.0.0/24"])
+
+        lab.moorings("node", "add", "node-3")
+        net.deploy(deployment("client", node="node-3"))
+        lab.kubectl("expose", "deployment", "web", "--name=further", "--cluster-ip=10.97.0.80", "--port=80", "--target-port=8080")
+        assert is_in(NEW, client := net.addresses("client"))
+        assert [net.source_seen_by("client", address) for address in net.addresses("web")] == client * 2
+        lab.wait_for("the Service in the further range", lambda: net.fetch("client", "http://further/").startswith("web-"))
+        assert net.fetch("web", "http://further/cgi-bin/peer") and net.source_seen_by("web", client[0]) in net.addresses("web")
+
+
+@pytest.mark.parametrize(("transport", "proxy"), [("vxlan", "nftables"), ("wireguard", "ebpf")])
+def test_a_replaced_range_keeps_old_and_new_pods_connected_resumes_and_goes_back(request, tmp_path, transport, proxy):
+    sections = {"network": {"backend": transport}, "services": {"backend": proxy}, "cloud": {"backend": "metal"}}
+    with ranges_lab(request, tmp_path, **sections, gateway={"backend": "haproxy"}) as net:
+        lab = net.lab
+        guards = GUARDS.replace("NODES", str(places.layout(lab).subnet))
+        net.deploy(
+            SHOP, deployment("client", node="node-1"), deployment("stranger", node="node-1"), deployment("held", node="node-2"), guards
+        )
+        lab.kubectl("create", "ingress", "web", "--rule=/*=web:80")
+        ingress = lab.wait_for("the Ingress", lambda: lab.get("ingress", "web")["status"]["loadBalancer"]["ingress"][0]["ip"])
+        plan = net.apply([NEW], [SERVICES], "--dry-run")
+        assert "the present effect of the policies default/by-address (10.64.0.0/16);" in plan
+
+        def await_mixed_pods():
+            lab.wait_for("new pods", lambda: is_in(NEW, net.addresses("client")) and is_in(NEW, net.addresses("stranger")), timeout=90)
+            lab.wait_ready(*(net.pods(app)[0]["metadata"]["name"] for app in ("client", "stranger")))
+            ((held,), (client,)) = net.addresses("held"), net.addresses("client")
+            assert is_in(OLD, [held])
+            assert net.source_seen_by("client", held) == client
+            assert net.source_seen_by("held", client) == held
+            assert net.source_seen_by("stranger", held) == ""
+            for app, address in (("client", client), ("held", held)):
+                assert net.fetch(app, "http://web/cgi-bin/peer").endswith(f"{address}]")
+
+        with net.lossless((f"http://{ingress}/", "server")):
+            with net.applying([NEW]) as swap:
+                await_mixed_pods()
+                lab.delete("backendswap", swap, timeout=120)
+            net.uses_only(OLD)
+            with net.applying([NEW]):
+                lab.wait_for("the held pod's turn", lambda: "pods on node-2" in lab.kubectl("get", "backendswaps", "-owide").stdout, 90)
+                lab.fault("kill", "node-2", program="agent")
+                lab.fault("kill", "server", program="server")
+                await_mixed_pods()
+                lab.delete("poddisruptionbudget", "held")
+                net.apply([NEW])
+        net.uses_only(NEW)
+        for node in ("node-1", "node-2"):
+            assert "10.64." not in lab.node(node, "sh", "-c", "ip route show table all; ip rule; ip address; nft list ruleset")
+
+
+def test_a_cluster_becomes_dual_stack_and_goes_back(request, tmp_path):
+    with ranges_lab(request, tmp_path, lab={"ipv6": True}) as net:
+        lab = net.lab
+        net.deploy(SHOP, places.web("bare", bare="node-1"))
+        lab.wait_ready("bare")
+        first = lab.get("service", "web")["spec"]["clusterIP"]
+        assert "default/bare" in net.refusal([OLD, PODS6], [SERVICES, SERVICES6])
+        with net.lossless():
+            said = net.apply([OLD, PODS6], [SERVICES, SERVICES6], "--allow-unowned-pods")
+            assert f"all nodes reached a Service in {SERVICES6}" in said
+            net.uses_only(OLD, PODS6)
+            kept, second = lab.get("service", "web")["spec"]["clusterIPs"]
+            assert kept == first and is_in(SERVICES6, [second])
+            own = net.addresses("bare")[1]
+            assert [net.source_seen_by("bare", address) for address in net.addresses("web")[1::2]] == [own, own]
+            lab.wait_for("the second address", lambda: net.fetch("bare", f"http://[{second}]/").startswith("web-"))
+
+            lab.kubectl("expose", "deployment", "web", "--name=six", "--port=80", "--cluster-ip=fd96::60")
+            assert "default/six (fd96::60)" in net.refusal([OLD])
+            lab.delete("service", "six")
+            assert f"the second addresses of default/web ({second})" in net.apply([OLD], [SERVICES], "--allow-unowned-pods")
+        net.uses_only(OLD)
+        spec = lab.get("service", "web")["spec"]
+        assert (spec["clusterIPs"], spec["ipFamilyPolicy"]) == ([first], "PreferDualStack")
+        assert lab.get("servicecidr", "kubernetes")["spec"]["cidrs"] == [SERVICES]
+
+
+def test_a_router_learns_the_new_ranges_by_bgp_and_forgets_the_old_ones(request, tmp_path):
+    with ranges_lab(request, tmp_path) as net:
+        nodes = SimpleNamespace(lab=net.lab, nodes=["node-1", "node-2"])
+        NetworkLab.use_host_prefixes(nodes)
+        with router(nodes, tmp_path) as host:
+            net.config["network"] = {"backend": "routed", "parameters": peering(host)}
+            net.apply([OLD])
+            net.deploy(SHOP, deployment("client", node="node-1"), deployment("other", node="node-2"))
+            with net.lossless():
+                assert "passed on 2 paths" in net.apply([NEW])
+            net.uses_only(NEW)
+            (other,) = net.addresses("other")
+            assert [net.source_seen_by("client", other)] == net.addresses("client")
+            assert f"via {host.address} " in net.lab.node("node-1", "ip", "route", "get", other)
+            net.lab.wait_for("the router forgets", lambda: "10.64." not in inside(host, "ip", "route"))
+
+
+def test_nodes_claim_blocks_of_an_added_range(request, tmp_path):
+    tiny = "10.64.0.0/28"
+    network = {"backend": "underlay", "podCIDRs": [tiny], "allocateNodeCIDRs": False, "parameters": {"blockSize": 29}}
+    with ranges_lab(request, tmp_path, network=network) as net:
+        net.deploy(deployment("client", node="node-2"))
+        assert "can only get further ranges" in net.refusal([NEW])
+        net.apply([tiny, NEW])
+        net.deploy(deployment("web", 10, node="node-1"))
+        (last, *_) = (address for address in net.addresses("web") if is_in(NEW, [address]))
+        assert [net.source_seen_by("client", last)] == net.addresses("client")
