@@ -108,7 +108,10 @@ class RouteController:
     def _take_changes(self, index: RouteIndex) -> set[Claim]:
         """Return the claims of changed nodes. Each that goes may leave room for one that lacks its route."""
         changed, was_invalid = self._nodes.take_changes(), bool(index.invalid)
+        before = {name: index.claims_of([name]) for name, node in changed.items() if node is not None and name in index}
         claims = index.change(changed)
+        if any(former - index.claims_of([name]) for name, former in before.items()):
+            self.look_again()  # what nodes share, such as the firewall rule of a retired range, is nobody's claim
         if was_invalid and not index.invalid:
             self.look_again()  # one such node fails every plan that it is part of
         for name in changed:

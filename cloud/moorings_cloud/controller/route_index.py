@@ -32,6 +32,9 @@ class RouteIndex:
         self._owners: dict[Claim, set[str]] = {}
         self.change({name_of(node): node for node in view.nodes})
 
+    def __contains__(self, name: str) -> bool:
+        return name in self._nodes
+
     def change(self, nodes: Mapping[str, Object | None]) -> set[Claim]:
         """Take in nodes, None for those that are gone; return what they had and have."""
         before = {claim for name in nodes for claim in self._remove(name)}

@@ -66,7 +66,7 @@ class RangeFeed:
                 follower.changed.set()
 
     async def follow(self, name: str, adopt: Callable[[], Awaitable[None]]) -> NoReturn:
-        """Call `adopt` whenever the ranges have changed, until cancelled. Raises what it raises.
+        """Call `adopt` whenever the ranges have changed, until cancelled. An error of `adopt` ends this call.
 
         Args:
             name: The component's name in messages.

@@ -6,7 +6,8 @@
     shared   choice (a port's section of the cluster file), backend_swap (the object), shown_plan (its `spec.plan`),
              directives (between server and nodes)
 
-PORT is `network`, `services`, `dns`, `gateway`, `storage`, `cloud` or `store`. `api` adds the kind BackendSwap to the API server.
+PORT is `network`, `services`, `dns`, `gateway`, `storage`, `cloud` or `store`.
+`ranges` changes the address ranges in the same way. `api` adds the kind BackendSwap to the API server.
 `forecast` says what a swap would take away, and `node_needs` what the backends lose with a node or its labels.
 After a swap, `outside` verifies the addresses in use, and `health` the workloads.
 Agents need only the node's part and the shared modules, so the packages' `__init__` files import nothing.

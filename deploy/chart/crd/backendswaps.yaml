@@ -22,7 +22,7 @@ spec:
             properties:
               port:
                 type: string
-                enum: [network, services, dns, storage, cloud, gateway, store]
+                enum: [network, services, dns, storage, cloud, gateway, store, ranges]
                 description: What is swapped.
               name: {type: string, maxLength: 253, minLength: 1, description: 'Storage: the class.'}
               backend: {type: string, maxLength: 253, minLength: 1, description: 'The new backend; default: the current backend.'}
@@ -38,7 +38,7 @@ spec:
                 type: object
                 properties:
                   drainSeconds: {type: number, minimum: 0, maximum: 31536000, description: 'Cloud, gateway, DNS: how long the old addresses or
-                      ports still serve. External network: the limit for draining one node.'}
+                      ports still serve. External network, ranges: the limit for one node.'}
                   force: {type: boolean, description: 'Network, services, DNS: all of the port''s skip and allow options. Storage: the same as
                       allowUnownedPods.'}
                   keepSeconds: {type: integer, format: int64, minimum: 0, maximum: 4294967296, description: 'Storage: how long the old volumes
@@ -48,7 +48,7 @@ spec:
                   remove: {type: boolean, description: 'Storage: the class is removed.'}
                   skipProbes: {type: boolean, description: Don't send test traffic through the new backend. Storage and the store have none.}
                   skipHealthCheck: {type: boolean, description: Don't wait until the workloads are as healthy as before the swap.}
-                  allowUnownedPods: {type: boolean, description: 'Storage, external network: also restart pods that have no controller.'}
+                  allowUnownedPods: {type: boolean, description: 'Storage, ranges, external network: also restart pods that have no controller.'}
                   allowPartition: {type: boolean, description: 'External network: moved and unmoved pods need not reach each other during the
                       swap.'}
                   allowDnsLoss: {type: boolean, description: 'DNS: continue even if network policies keep pods from the new server.'}

@@ -7,7 +7,7 @@ from fnmatch import fnmatchcase
 
 from moorings_core.ports.cluster import ClusterConfig
 
-from . import canaries
+from . import canaries, range_swaps
 from .check_file import CheckFile
 from .inventory import Inventory
 from .steps import LEADER, Step, Value
@@ -30,7 +30,7 @@ GROUPS = {
     ),
     "disk": ("power-cut", "disk-full", "io-error", "slow-disk"),
     "processes": ("kill", "freeze", "memory", "cpu", "clock", "flush"),
-    "operations": ("delete-pod", "rollout", "drain", "swap-network", "swap-proxy", "swap-storage", "move", "backup"),
+    "operations": ("delete-pod", "rollout", "drain", "swap-network", "swap-proxy", "swap-storage", "swap-ranges", "move", "backup"),
 }
 """All built-in kinds that are drawn"""
 MAX_GROUP = 5
@@ -248,6 +248,8 @@ def _operations(inventory: Inventory, config: ClusterConfig) -> Iterator[Family]
         yield Family("swap-network", NETWORKS, 2, lasts=False)
     if config.services.backend in PROXIES:
         yield Family("swap-proxy", PROXIES, 1.5, lasts=False)
+    if config.network.backend in NETWORKS and config.services.backend in PROXIES:
+        yield Family("swap-ranges", range_swaps.targets_of(config), 1, lasts=False)
     if not inventory.moves_volumes:
         return
     pools = [entry for entry in config.storage if entry.backend in POOLS]

@@ -145,6 +145,8 @@ class Drawer:
             section, choice = swap_of(step)
             swapped = [swap_of(other)[0] for other in chosen if other.kind in SWAPS]
             return self._settings.get(section) == choice.backend or section in swapped
+        if step.kind == "swap-ranges":
+            return any(other.kind == step.kind for other in chosen)
         return any((other.variety, other.target) == (step.variety, step.target) for other in chosen)
 
     def _explained(self, steps: Round) -> frozenset[Subject]:

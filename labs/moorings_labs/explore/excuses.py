@@ -62,6 +62,8 @@ def effect_of(step: Step, inventory: Inventory) -> Effect:
         return Effect.CHURN
     if step.kind == "rollout" and "deploy" in step.target.split("/")[:-1] and step.target not in inventory.recreated:
         return Effect.NONE
+    if step.kind == "swap-ranges":  # a renewal also evicts the pods from which the canaries' requests come
+        return Effect.NONE if step.target == "add" else Effect.DISTURBANCE | Effect.CHURN | Effect.OUTAGE
     if step.kind == "drain":
         return Effect.DISTURBANCE | Effect.CHURN
     if step.kind in REBOOTING and name_grammar.parse(step.target):

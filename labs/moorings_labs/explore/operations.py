@@ -10,7 +10,7 @@ from moorings_core.config import cluster_map
 from moorings_labs import endpoints
 from moorings_labs.cluster import CommandFailed, WaitTimeout
 
-from . import canaries, inventory
+from . import canaries, inventory, range_swaps
 from .repeating import describe
 from .stage import Stage
 from .steps import SWAPS, Step, swap_of
@@ -120,6 +120,7 @@ OPERATIONS: dict[str, Callable[[Stage, Step], None]] = {
     "rollout": _rollout,
     "drain": _drain,
     **dict.fromkeys(SWAPS, _swap),
+    range_swaps.KIND: range_swaps.swap_ranges,
     "move": _move,
     "backup": _backup,
 }

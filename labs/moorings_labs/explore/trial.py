@@ -44,7 +44,7 @@ RECOVERY_SECONDS = 60.0
 START_SECONDS = 120.0
 POLL_SECONDS = 0.4
 HEAL_SECONDS = 120
-LATER_KINDS = {"cpu", "bit-flip"}
+LATER_KINDS = {"cpu", "bit-flip", "swap-ranges"}
 """A check file for release 0.4.0 may have steps of its own with these names, which then take their place"""
 CPU_WEIGHT = 4
 """A starting server takes nearly all of its lab's share, so beside other work the pods would get none"""

@@ -13,6 +13,7 @@ from moorings_core.base.terminal.plans import Method, PlanStep
 from moorings_core.clusters.apply import change_plan
 from moorings_core.clusters.apply.change_plan import ApplyMethod, PlannedChange
 from moorings_core.clusters.apply.site import NoCluster, NotRunning, Step
+from moorings_core.clusters.restarts.settings import RANGE_FIELDS
 from moorings_core.config import with_lab
 from moorings_core.config.diff import Change
 from moorings_core.config.lab_manifests import with_absolute_manifests
@@ -104,6 +105,13 @@ class WholeLabSite(LabSite):
             *(Step(f"removing {node}", partial(self._remove, node, timeout)) for node in going),
             Step("" if self._way_out == self._recorded else "the way out", partial(self._change_way_out, timeout)),
         ]
+
+    def steps_after(self, client: Client, changes: Sequence[PlannedChange], timeout: float) -> list[Step]:
+        """The way out is closed to the cluster's ranges, so it follows them once the lab has its new file."""
+        steps = super().steps_after(client, changes, timeout)
+        if any(planned.change.path in RANGE_FIELDS for planned in changes):
+            steps.append(Step("", partial(self._change_way_out, timeout)))
+        return steps
 
     async def finish(self, client: Client, changes: Sequence[PlannedChange]) -> None:
         """Also publish the ports."""

@@ -52,6 +52,14 @@ def test_a_judge_fails(lab, kind, promise, detail):
     lab.node("node-1", "ip", "link", "delete", "left-over", check=False)
 
 
+def test_a_replaced_pod_range_keeps_every_promise(request):
+    with temporary_lab(CLUSTER, request) as lab, Trial(lab) as trial:
+        for target in ("add", "replace"):
+            trial.play(Step("swap-ranges", target))
+        assert [(each.refusal, each.failure) for each in trial.performances] == [("", "")] * len(trial.performances)
+        assert all(node["spec"]["podCIDR"].startswith("10.20") for node in lab.get("nodes")["items"])
+
+
 def test_arp_for_a_pods_address_is_no_clear_text(lab):
     with Trial(lab, SABOTAGE) as trial:
         trial.play(Step("ask-for-a-neighbour"))

@@ -75,8 +75,8 @@ def test_a_lab_follows_its_changed_file_and_its_pods_run_on(make_lab, tmp_path, 
     assert lab.get("pvc", "data")["spec"]["storageClassName"] == "plain"
     assert lab.get("pod", "steady")["status"]["containerStatuses"][0]["state"]["running"]["startedAt"] == started
 
-    file.write_text(after.replace("zone: b", "zone: c") + "network: {podCIDRs: [10.7.0.0/16]}\n")
+    file.write_text(after.replace("zone: b", "zone: c") + "network: {nodePrefix: 25}\n")
     refused = lab.moorings("up", "-f", str(file), check=False)
     assert refused.returncode == 1
-    assert "network.podCIDRs: [10.64.0.0/16] -> [10.7.0.0/16]: only in a new lab" in refused.stderr
+    assert "network.nodePrefix: 24 -> 25: only in a new lab" in refused.stderr
     assert lab.get("node", "node-1")["metadata"]["labels"]["zone"] == "b", "nothing was changed"

@@ -62,10 +62,10 @@ def test_a_class_goes_from_hostpath_to_btrfs_by_the_verb_and_to_image_by_one_lin
     lab.delete("pod", "scratch")
 
     file = tmp_path / "cluster.yaml"
-    file.write_text(LAST.replace("routed", "routed, podCIDRs: [10.7.0.0/16]") + NODES)
+    file.write_text(LAST.replace("routed", "routed, nodePrefix: 25") + NODES)
     refused = lab.moorings("apply", "-f", str(file), check=False)
     assert (refused.returncode, state(db)[1]) == (1, ["btrfs", "btrfs"])
-    assert "[10.7.0.0/16]  refused" in refused.stdout
+    assert "24 -> 25  refused" in refused.stdout
     assert "nodes and pods have their addresses from it" in refused.stdout
     file.write_text(LAST + NODES)
     planned = lab.moorings("apply", "-f", str(file), "--dry-run").stdout

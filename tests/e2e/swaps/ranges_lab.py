@@ -59,7 +59,7 @@ class RangesLab:
         return "apply", "-f", str(self.file)
 
     def apply(self, pods, services=(SERVICES,), *flags, check=True):
-        done = self.lab.moorings(*self.words(pods, services), *flags, check=check, timeout=240)
+        done = self.lab.moorings(*self.words(pods, services), *flags, check=check, timeout=150)
         return done.stdout + done.stderr
 
     def refusal(self, pods, services=(SERVICES,)):

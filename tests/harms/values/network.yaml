@@ -20,7 +20,9 @@ templates:
 - &second_router {<<: *bgp, beside: {network.parameters.bgp.peers: [{address: $net.30, asn: 64514, password: secret}]}}
 
 values:
-  network.podCIDRs: {valid: [[10.65.0.0/16]], slips: [[10.96.0.0/16]]}
+  network.podCIDRs:
+    valid: [[10.64.0.0/16, 10.65.0.0/16], [10.65.0.0/16], [10.64.0.0/16, "fd64::/48"]]
+    slips: [[10.96.0.0/16], [10.64.0.0/16, $net.0/24], [10.65.0.0/24]]
   network.nodePrefix: {valid: [25], slips: [12]}
   network.allocateNodeCIDRs: {valid: [false], slips: [auto]}
   network.mtu: {valid: [1300], slips: [9000, 150]}
@@ -55,7 +57,9 @@ values:
   network/routed/bgp.peers[].bfd: {<<: *harmless_bgp, valid: [300], slips: [3]}
   network/routed/bgp.peers[].ebgpMultihop: {<<: *harmless_bgp, valid: [true], slips: [2]}
   network/routed/bgp.peers[].nodeSelector: {<<: *harmless_bgp, valid: [{egress: "yes"}], slips: [{egress: "true"}]}
-  services.CIDRs: {valid: [[10.97.0.0/16]], slips: [[10.96.0.0]]}
+  services.CIDRs:
+    valid: [[10.96.0.0/16, 10.97.0.0/16], [10.97.0.0/16]]
+    slips: [[10.96.0.0], [10.96.0.0/16, 10.64.0.0/16], [10.96.0.0/16, "fd96::/112"]]
   services.nodePorts: {valid: [30000-31000], slips: [32767-30000]}
   services/ebpf/podSockets: {valid: [true], slips: [tcp]}
   services/ebpf/shortCut: {valid: [true], slips: [ture]}

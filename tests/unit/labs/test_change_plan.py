@@ -57,8 +57,8 @@ BEFORE = f"storage: [{{name: local, default: true}}]\n{NODES}"
         (f"addons: [{{backend: kernels}}]\n{BEFORE}", ApplyMethod.AGENTS, "addons[kernels]: nothing -> {backend: kernels, parameters: {}}"),
         (
             f"network: {{podCIDRs: [10.7.0.0/16]}}\n{BEFORE}",
-            ApplyMethod.NEVER,
-            "network.podCIDRs: [10.64.0.0/16] -> [10.7.0.0/16]: only in a new lab",
+            ApplyMethod.SWAP,
+            "network.podCIDRs: [10.64.0.0/16] -> [10.7.0.0/16]",
         ),
         (
             BEFORE.replace("true}", "true, parameters: {fsType: xfs}}"),

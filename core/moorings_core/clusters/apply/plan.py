@@ -13,7 +13,8 @@ from moorings_core.client.http import HttpClient
 from moorings_core.config.parameters import is_routed_outside
 from moorings_core.ports.losses import LossKind, Waiver
 from moorings_core.swaps import swap_planning
-from moorings_core.swaps.choice import Section
+from moorings_core.swaps.choice import RANGES, Section
+from moorings_core.swaps.ranges.refusals import of_new_nodes
 from moorings_core.swaps.starting_point import equal_swap, starting_file
 from moorings_core.swaps.storage.future_claims import is_about_default
 
@@ -100,6 +101,8 @@ class _Planner:
         is_running = equal_swap(differences.swaps, spec) is not None  # it has checked itself, and a dry run would queue behind it
         text = starting_file(differences.stored_text, differences.swaps, spec)
         step = await swap_planning.plan_swap(self._client, spec, text, checked=self._checked and not is_running)
+        if section.port == RANGES:
+            step = replace(step, refusals=[*step.refusals, *of_new_nodes(differences.stored, differences.wanted)])
         if spares_routes:
             step = replace(step, losses=[loss for loss in step.losses if loss.kind is not LossKind.ROUTE])
         if spares_default:

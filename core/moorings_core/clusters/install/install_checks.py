@@ -50,7 +50,8 @@ def check_server(installed: Flags | None, flags: Flags, config: ClusterConfig) -
     _check_store(data, old_config.server.store if old_config else None, config.server.store)
     for change in changed_fields(old_config or config, config) if data == old_data else ():
         if change.path in ("network.podCIDRs", "services.CIDRs"):
-            raise InstallRefused(f"the address ranges of a cluster cannot change ({change})")
+            advice = "use `moorings apply`, and leave them as they are in this file"
+            raise InstallRefused(f"the address ranges of a cluster cannot change by an installation ({change}): {advice}")
     address = flags.get("--advertise")
     certificate = data / "pki" / "server.crt"
     if not (data / "pki" / "ca.key").exists() and certificate.exists() and address not in hosts_of(certificate.read_bytes()):

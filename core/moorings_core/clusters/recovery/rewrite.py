@@ -12,10 +12,12 @@ from moorings_core.clusters.access.revocations import REVOKED
 from moorings_core.clusters.keys import certificates
 from moorings_core.config import cluster_map, storage_choice
 from moorings_core.config.passwords import extract_passwords
+from moorings_core.config.range_record import RECORD, encode, recorded_ranges
 from moorings_core.config.storage_choice import KEPT
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.losses import Loss, LossKind, ObjectName, Waiver, enumeration
 from moorings_core.ports.objects import Key, annotations_of, finalizers_of, key_of
+from moorings_core.ports.ranges import ClusterRanges
 from moorings_core.swaps.choice import config_of
 from moorings_core.volumes.volume_backups import RELAY_SECRET, is_relayed
 
@@ -139,7 +141,12 @@ def _replace_cluster_file(archive: Archive, text: str, further_drivers: storage_
     archive.by_key(SECRETS).pop(CLUSTER_FILE, None)
     config = archive.config
     kept = {KEPT} if before.cloud.backend == config.cloud.backend else set()
+    record = recorded_ranges(config_map)
     remove_annotations(config_map, annotations_of(config_map).keys() - kept - {REVOKED})
+    if record:  # a surviving server's own file may still have the first ranges
+        if before.network.pod_cidrs != config.network.pod_cidrs:
+            record = ClusterRanges(config.network.pod_cidrs, config.services.cidrs)
+        config_map["metadata"]["annotations"] = {**annotations_of(config_map), RECORD: encode(record)}
     if further_drivers:
         all_kept = json.dumps(storage_choice.kept_drivers(config_map) | further_drivers)
         config_map["metadata"]["annotations"] = {**annotations_of(config_map), KEPT: all_kept}

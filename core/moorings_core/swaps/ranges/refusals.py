@@ -6,7 +6,7 @@ from itertools import combinations
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.base.limits import MAX_CLUSTER_RANGES
-from moorings_core.config import cidr_checks
+from moorings_core.config import cidr_checks, machines_checks
 from moorings_core.config.parameters import is_routed_outside
 from moorings_core.network import peers
 from moorings_core.ports.backend import EXTERNAL_NAMES
@@ -73,6 +73,19 @@ def of_nodes(change: RangeChange, config: ClusterConfig, nodes: Sequence[Object]
     for version in versions_of(change.wanted.pods) if config.network.allocate_node_cidrs else ():
         if (room := len(cidr_checks.node_ranges(config, len(nodes), version))) < len(nodes):
             yield f"{PODS} has IPv{version} ranges for {room} of the {len(nodes)} nodes: give a larger range"
+
+
+def of_new_nodes(stored: ClusterConfig, wanted: ClusterConfig) -> Iterator[str]:
+    """Yield why nodes and ranges can't come in one `apply`, which starts the nodes first."""
+    count = _node_count(wanted)
+    if count > _node_count(stored) and stored.network.allocate_node_cidrs:
+        room = min(len(cidr_checks.node_ranges(stored, count, version)) for version in versions_of(stored.network.pod_cidrs))
+        if room < count:
+            yield f"the present {PODS} have room for {room} of the {count} nodes: apply the new ranges first, and then add the nodes"
+
+
+def _node_count(config: ClusterConfig) -> int:
+    return machines_checks.node_count(config.machines) or sum("node" in node.roles for node in config.lab.nodes)
 
 
 def of_platform(change: RangeChange, config: ClusterConfig, *, moves_pods: bool) -> Iterator[str]:

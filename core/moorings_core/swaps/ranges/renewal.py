@@ -10,6 +10,7 @@ from moorings_core.base.component_helpers.conditions import is_ready
 from moorings_core.base.component_helpers.job_evictions import evicted_jobs, is_fatal
 from moorings_core.base.component_helpers.node_removal import MIRROR
 from moorings_core.base.component_helpers.probe_pods import addresses_of
+from moorings_core.base.component_helpers.volume_marks import is_mover
 from moorings_core.base.component_helpers.workload_health import owner_of
 from moorings_core.base.polling import Attempts
 from moorings_core.client import drain
@@ -32,7 +33,7 @@ Rewire = Callable[[Sequence[str]], Awaitable[object]]
 
 def outdated_pods(pods: Iterable[Object], nodes: Collection[str], wanted: Sequence[str]) -> list[Object]:
     """Return the pods of some nodes that have addresses, but not one of each family within the wanted ranges. Pure."""
-    wired = (pod for pod in pods if is_wired(pod) and _node_of(pod) in nodes)
+    wired = (pod for pod in pods if is_wired(pod) and not is_mover(pod) and _node_of(pod) in nodes)
     return [pod for pod in wired if addresses_of(pod) and not fits(addresses_of(pod), wanted)]
 
 

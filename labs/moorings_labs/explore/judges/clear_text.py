@@ -8,6 +8,7 @@ from moorings_core.ports.network import ACCEPTS
 from moorings_core.ports.objects import annotation_of
 from moorings_labs.access import api_objects
 from moorings_labs.explore.excuses import Subject
+from moorings_labs.explore.range_swaps import POD_RANGES
 from moorings_labs.explore.stage import Stage
 from moorings_labs.explore.steps import Round
 from moorings_labs.explore.verdicts import Violation
@@ -37,7 +38,7 @@ class ClearText(Judge):
         if not is_protected or any(step.kind == "swap-network" for step in steps):
             self.stop()
         elif not self._captures:
-            expression = " or ".join([*map(_bound_for, lab.config.network.pod_cidrs), VXLAN])
+            expression = " or ".join([*map(_bound_for, (*lab.config.network.pod_cidrs, *POD_RANGES)), VXLAN])
             for switch in lab.topology.of_kind("switch")[:MAX_SWITCHES]:
                 self._captures.append(self.stage.cluster.capture(switch.name, expression, count=MAX_PACKETS))
 

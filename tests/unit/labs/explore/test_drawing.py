@@ -93,7 +93,7 @@ def test_a_fault_is_long_when_it_is_first_drawn():
 @pytest.mark.parametrize(("share", "is_mixed"), [(1, False), (0, True)])
 def test_no_outage_hides_a_swap_in_a_clear_round(monkeypatch, share, is_mixed):
     monkeypatch.setattr("moorings_labs.explore.drawing.CLEAR_SHARE", share)
-    with_swap = [each for each in rounds(1, 40) if any(step.kind in ("swap-network", "swap-proxy") for step in each)]
+    with_swap = [each for each in rounds(1, 160) if any(step.kind in ("swap-network", "swap-proxy") for step in each)]
     assert with_swap
     assert any(Effect.OUTAGE in effect_of(step, INVENTORY) for each in with_swap for step in each) == is_mixed
 
