@@ -16,6 +16,8 @@ from moorings_core.base import atomic_files
 from moorings_core.ports.network import CNI_NETWORK
 from moorings_core.ports.node import NodeContext
 
+from . import meta_plugins
+
 CONFIG_NAME = "10-moorings.conflist"
 FIRST_CONFIG_NAME = "00-0-moorings.conflist"
 CONFIG_NAMES = (CONFIG_NAME, FIRST_CONFIG_NAME)
@@ -103,7 +105,7 @@ def shadowing_problem(directory: Path) -> str:
     """Return why the runtime does not call our plugin although its list is installed; "" if it does."""
     foreign = foreign_configuration(directory)
     own = next((name for name in sorted(CONFIG_NAMES) if (directory / name).exists()), "")
-    if foreign is None or not foreign.name < own:
+    if foreign is None or not foreign.name < own or meta_plugins.delegates_to(foreign, PLUGIN, CNI_NETWORK, [own]):
         return ""
     return f"new pods get another CNI plugin, because {foreign} sorts before {own}: remove that file, or set network.backend: external"
 
