@@ -84,6 +84,8 @@ class ProxyComponent:
         self._nodes = SharedInformer(context.client, NODES, labels=REAL_NODES)
         self._node_addresses = NodeAddresses()
         self._has_new_addresses = False
+        self._located: set[Key] = set()
+        """The Services whose entries hold addresses of Nodes"""
         self._nodes.on_change(self._note_addresses)
         self._cidrs = Informer(context.client, SERVICE_CIDRS, optional=True)  # from Kubernetes 1.33 on
         self._slices.add_index("service", _service_of)
@@ -270,7 +272,7 @@ class ProxyComponent:
     def _note_addresses(self, old: Object | None, new: Object | None) -> None:
         if self._node_addresses.note(old, new):
             self._has_new_addresses = True
-            self._woken.set()
+            self._recheck(self._located)
 
     async def _pass_nodes(self, proxy: Proxy) -> None:
         self._has_new_addresses = False
@@ -279,8 +281,12 @@ class ProxyComponent:
 
     def _entry(self, name: Key) -> ServiceEntry | None:
         entry = self._entries.get(name, self._place)
+        self._located.discard(name)
         if entry is None:
             return None
+        if entry.external_local:
+            self._located.add(name)
+            entry = self._node_addresses.locate(entry, self._context.name)
         permitted = self._external_ips.restrict(name, entry, self._settings)
         if permitted.external_ips != entry.external_ips:
             report_refused_ips(self._events, self._services.items[name], set(entry.external_ips) - set(permitted.external_ips))

@@ -98,7 +98,9 @@ def stale_attempts(
     ports = {flow.original.destination_port for flow in attempts}
     wanted: Wanted = {}
     for entry in entries:
-        wanted |= {frontend: _targets(port) for frontend, port in _frontends(entry, {"TCP": TCP}).items() if frontend.port in ports}
+        for frontend, port in _frontends(entry, {"TCP": TCP}).items():
+            if frontend.port in ports:
+                wanted[frontend] = _targets(port) | {each[:2] for node in port.node_endpoints for each in node.endpoints}
     return stale(attempts, wanted, local_addresses | node_addresses)
 
 

@@ -5,9 +5,19 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from moorings_core.ports.objects import Object
-from moorings_core.ports.proxy import Endpoint, ServiceEntry, ServicePort
+from moorings_core.ports.proxy import Endpoint, NodeEndpoints, ServiceEntry, ServicePort
 
-from .endpoint_selection import Candidate, EndpointState, NodeTopology, candidates, local_choice, local_ready, service_entry
+from .endpoint_selection import (
+    Candidate,
+    EndpointState,
+    NodeTopology,
+    candidates,
+    is_by_node,
+    is_on_another_node,
+    local_choice,
+    local_ready,
+    service_entry,
+)
 from .endpoint_slots import EndpointSlots, SlotTable
 
 Target = tuple[str, int]
@@ -17,8 +27,8 @@ class EndpointIndex:
     """The slices of one Service, for given ports and one place."""
 
     def __init__(self, service: Object, place: NodeTopology) -> None:
-        self._basis, self._place = (service["spec"].get("ports"), place), place
-        self._ports = [_PortIndex(port, place) for port in service["spec"].get("ports") or ()]
+        self._basis, self._place = _basis(service, place), place
+        self._ports = [_PortIndex(port, place, is_by_node=is_by_node(service, port)) for port in service["spec"].get("ports") or ()]
         self._slices: dict[str, Object] = {}
         self._local_ready: Counter[str] = Counter()
 
@@ -26,8 +36,8 @@ class EndpointIndex:
         return len(self._slices)
 
     def fits(self, service: Object, place: NodeTopology) -> bool:
-        """Whether it was made for these ports and this place."""
-        return self._basis == (service["spec"].get("ports"), place)
+        """Whether it was made for these ports, this external policy and this place."""
+        return self._basis == _basis(service, place)
 
     def put(self, name: str, piece: Object | None) -> None:
         """Take in a slice; None: it is gone, or another Service's."""
@@ -47,16 +57,52 @@ class EndpointIndex:
         return replace(bare, ports=ports, local_ready=len(self._local_ready) if bare.health_port else 0)
 
 
+def _basis(service: Object, place: NodeTopology) -> tuple[object, ...]:
+    return service["spec"].get("ports"), service["spec"].get("externalTrafficPolicy"), place
+
+
+class _NodeIndex:
+    """One port's endpoints on other nodes. Only the nodes whose endpoints have changed choose again."""
+
+    def __init__(self) -> None:
+        self._candidates: dict[str, dict[Target, Candidate]] = {}
+        self._chosen: dict[str, NodeEndpoints] = {}
+        self._touched: set[str] = set()
+
+    def replace(self, target: Target, old: Candidate | None, new: Candidate | None) -> None:
+        if old and is_on_another_node(old):
+            del self._candidates[old.node][target]
+            self._touched.add(old.node)
+        if new and is_on_another_node(new):
+            self._candidates.setdefault(new.node, {})[target] = new
+            self._touched.add(new.node)
+
+    def choices(self) -> tuple[NodeEndpoints, ...]:
+        for node in self._touched:
+            self._chosen.pop(node, None)
+            if not self._candidates[node]:
+                del self._candidates[node]
+            elif chosen := local_choice(list(self._candidates[node].values())):
+                self._chosen[node] = NodeEndpoints(node, chosen)
+        self._touched = set()
+        return tuple(self._chosen[node] for node in sorted(self._chosen))
+
+
 class _PortIndex:
-    def __init__(self, port: Object, place: NodeTopology) -> None:
+    def __init__(self, port: Object, place: NodeTopology, *, is_by_node: bool) -> None:
         self._port, self._place = port, place
+        self._nodes = _NodeIndex() if is_by_node else None
         self._families = _FamilyIndex(place), _FamilyIndex(place)
 
     def replace(self, name: str, old: Sequence[Object], new: Sequence[Object]) -> None:
         before, after = ({c.endpoint[:2]: c for c in candidates(self._port, some, self._place)} for some in (old, new))
         for target in before | after:
             if before.get(target) != after.get(target):
-                self._families[":" in target[0]].offer(target, name, after.get(target))
+                family = self._families[":" in target[0]]
+                former = family.winner(target)
+                family.offer(target, name, after.get(target))
+                if self._nodes:
+                    self._nodes.replace(target, former, family.winner(target))
 
     def fill(self, port: ServicePort) -> ServicePort:
         four, six = self._families
@@ -66,7 +112,8 @@ class _PortIndex:
         chosen = EndpointSlots(four.chosen.pages(), six.chosen.pages())
         near = sorted(each.endpoint for family in self._families for each in family.local.values() if each.endpoint in family.draining)
         draining = EndpointSlots(four.draining.pages(), six.draining.pages(), tuple(near))
-        return replace(port, endpoints=chosen, local_endpoints=here, draining_endpoints=draining)
+        others = self._nodes.choices() if self._nodes else ()
+        return replace(port, endpoints=chosen, local_endpoints=here, draining_endpoints=draining, node_endpoints=others)
 
 
 class _FamilyIndex:
@@ -81,6 +128,9 @@ class _FamilyIndex:
         self._removed: list[Endpoint] = []
         self.local: dict[Target, Candidate] = {}
         self.chosen, self.draining = SlotTable(), SlotTable()
+
+    def winner(self, target: Target) -> Candidate | None:
+        return _winner(self._offers[target]) if target in self._offers else None
 
     def offer(self, target: Target, name: str, candidate: Candidate | None) -> None:
         old = self._offers.pop(target, ())
@@ -103,7 +153,7 @@ class _FamilyIndex:
             if not offers or _winner(offers).endpoint != endpoint:
                 self.chosen.put(endpoint, present=False)
                 self.draining.put(endpoint, present=False)
-        for endpoint, state in (_winner(self._offers[target]) for target in self._due() if target in self._offers):
+        for endpoint, state, _ in (_winner(self._offers[target]) for target in self._due() if target in self._offers):
             chosen = self._group in _groups(state, self._place)
             self.chosen.put(endpoint, present=chosen)
             self.draining.put(endpoint, present=drains and state.serving and not chosen and endpoint not in here)

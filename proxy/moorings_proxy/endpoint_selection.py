@@ -3,6 +3,7 @@
 Source: Service and EndpointSlice API (traffic policies, KEP-1669 terminating endpoints, KEP-2433 and KEP-3015 hints).
 """
 
+from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from itertools import groupby
 from socket import AF_INET, AF_INET6, inet_ntop, inet_pton
@@ -11,7 +12,7 @@ from typing import Any, NamedTuple
 from moorings_core.base.addresses import parse_address
 from moorings_core.base.component_helpers.source_ranges import requested_ranges
 from moorings_core.ports.objects import Object, labels_of, name_of, status_of
-from moorings_core.ports.proxy import PROBE_PROXY, PROXY_NAME, SKIPPED_BY, Endpoint, ServiceEntry, ServicePort
+from moorings_core.ports.proxy import PROBE_PROXY, PROXY_NAME, SKIPPED_BY, Endpoint, NodeEndpoints, ServiceEntry, ServicePort
 
 from .source_ranges import source_ranges
 
@@ -25,6 +26,8 @@ MAX_PORT = 65535
 AFFINITY_DEFAULT = 10800
 PACKED = "packed"
 """Of a slice as it is kept: lists of a state's parts and, at the end, the addresses that have it, separated by blanks."""
+NODE_NAMES = "nodeNames"
+"""Of a slice as it is kept: the node of each of those addresses, separated by blanks."""
 PORT = ("name", "protocol", "port", "nodePort")
 SPEC = (
     "type", "clusterIP", "clusterIPs", "externalIPs", "ports", "sessionAffinity", "sessionAffinityConfig", "loadBalancerSourceRanges",
@@ -55,10 +58,11 @@ class EndpointState(NamedTuple):
 
 
 class Candidate(NamedTuple):
-    """An endpoint that may be chosen."""
+    """An endpoint that may be chosen. node: "" if its slice names none."""
 
     endpoint: Endpoint
     state: EndpointState
+    node: str = ""
 
 
 def trim_service(service: Object, backend: str = "") -> Object:
@@ -92,7 +96,8 @@ def _is_ignored(metadata: Object, backend: str) -> bool:
 def trim_slice(piece: Object, node: str) -> Object:
     """Return what a proxy on a node keeps of an EndpointSlice, fit for JSON: one text of addresses for all of one state in a row."""
     metadata = piece["metadata"]
-    runs = groupby(_endpoints_of(piece, node), key=lambda each: each[1])
+    endpoints = list(_endpoints_of(piece, node))
+    runs = groupby(endpoints, key=lambda each: each[1])
     labels = metadata.get("labels") or {}
     name = "" if HEADLESS in labels else labels.get(SERVICE_NAME)
     triggered = (metadata.get("annotations") or {}).get(TRIGGERED)
@@ -101,7 +106,8 @@ def trim_slice(piece: Object, node: str) -> Object:
         "service": f"{metadata['namespace']}/{name}" if name else "",
         "addressType": piece.get("addressType"),
         "ports": _lean(piece.get("ports") or []),
-        PACKED: [[*_plain(state), " ".join(address for address, _ in run)] for state, run in runs],
+        PACKED: [[*_plain(state), " ".join(address for address, _, _ in run)] for state, run in runs],
+        NODE_NAMES: " ".join(name for _, _, name in endpoints),
     }
 
 
@@ -126,7 +132,7 @@ def service_entry(service: Object, slices: Iterable[Object], place: NodeTopology
     if spec.get("type") == "ExternalName" or not cluster_ips or cluster_ips[0] == "None" or PROXY_NAME in labels:
         return None
     slices = sorted(slices, key=lambda s: name_of(s))
-    ports = tuple(_port(port, slices, place) for port in spec.get("ports") or ())
+    ports = tuple(_port(port, slices, place, is_by_node=is_by_node(service, port)) for port in spec.get("ports") or ())
     balanced = _load_balancer_ips(service)
     affinity = spec.get("sessionAffinity") == "ClientIP"
     config = (spec.get("sessionAffinityConfig") or {}).get("clientIP") or {}
@@ -144,6 +150,11 @@ def service_entry(service: Object, slices: Iterable[Object], place: NodeTopology
     )
 
 
+def is_by_node(service: Object, port: Object) -> bool:
+    """Whether a port has a NodePort at which each node serves only its own endpoints."""
+    return service["spec"].get("externalTrafficPolicy") == "Local" and bool(port.get("nodePort"))
+
+
 def canonical(addresses: Iterable[str]) -> tuple[str, ...]:
     """Return addresses as the kernel writes them, without invalid ones: older API servers accept forms such as 010.0.0.1."""
     return tuple(filter(None, map(_canonical, addresses)))
@@ -159,7 +170,7 @@ def _canonical(address: str) -> str:
 
 def local_ready(slices: Iterable[Object], place: NodeTopology) -> set[str]:
     """Return the addresses of endpoints that are ready, and not terminating, on this node."""
-    return {address for piece in slices for address, state in _endpoints_of(piece, place.node) if state.local and state.ready}
+    return {address for piece in slices for address, state, _ in _endpoints_of(piece, place.node) if state.local and state.ready}
 
 
 def _load_balancer_ips(service: Object) -> tuple[str, ...]:
@@ -169,7 +180,7 @@ def _load_balancer_ips(service: Object) -> tuple[str, ...]:
     return canonical(i["ip"] for i in ingress if i.get("ip") and i.get("ipMode", "VIP") == "VIP")
 
 
-def _port(port: Object, slices: Sequence[Object], place: NodeTopology) -> ServicePort:
+def _port(port: Object, slices: Sequence[Object], place: NodeTopology, *, is_by_node: bool) -> ServicePort:
     every = list(candidates(port, slices, place))
     protocol = port.get("protocol") or "TCP"
     chosen = _endpoints(_by_family(every, lambda some: _near([c for c in some if c.state.ready], place) or _last(some)))
@@ -181,11 +192,24 @@ def _port(port: Object, slices: Sequence[Object], place: NodeTopology) -> Servic
         endpoints=chosen,
         local_endpoints=chosen_here,
         draining_endpoints=() if protocol == "TCP" else _draining(every, {*chosen, *chosen_here}),
+        node_endpoints=_by_node(every) if is_by_node else (),
     )
 
 
+def _by_node(every: Iterable[Candidate]) -> tuple[NodeEndpoints, ...]:
+    nodes = defaultdict[str, list[Candidate]](list)
+    for candidate in filter(is_on_another_node, every):
+        nodes[candidate.node].append(candidate)
+    return tuple(NodeEndpoints(node, chosen) for node in sorted(nodes) if (chosen := local_choice(nodes[node])))
+
+
+def is_on_another_node(candidate: Candidate) -> bool:
+    """Whether an endpoint names a node, and not this one."""
+    return bool(candidate.node) and not candidate.state.local
+
+
 def local_choice(local: Sequence[Candidate]) -> tuple[Endpoint, ...]:
-    """Return those of this node's endpoints that serve the traffic policy Local."""
+    """Return those of one node's endpoints that serve the traffic policy Local."""
     return _endpoints(_by_family(local, lambda some: [c for c in some if c.state.ready] or _last(some)))
 
 
@@ -205,22 +229,23 @@ def candidates(port: Object, slices: Sequence[Object], place: NodeTopology) -> I
         number = _target(piece, port)
         if number is None or piece.get("addressType") == "FQDN":
             continue
-        for address, state in _endpoints_of(piece, place.node):
+        for address, state, node in _endpoints_of(piece, place.node):
             if (address, number) not in found or not state.terminating:
-                found[address, number] = Candidate(Endpoint(address, number, state.local), state)
+                found[address, number] = Candidate(Endpoint(address, number, state.local), state, node)
     return found.values()
 
 
-def _endpoints_of(piece: Object, node: str) -> Iterator[tuple[str, EndpointState]]:
-    """Yield the endpoints of a slice, as the API has it or as it is kept."""
+def _endpoints_of(piece: Object, node: str) -> Iterator[tuple[str, EndpointState, str]]:
+    """Yield the address, state and node of each endpoint of a slice, as the API has it or as it is kept."""
     if PACKED in piece:
+        names = iter(piece[NODE_NAMES].split(" "))
         for local, ready, serving, terminating, zones, nodes, addresses in piece[PACKED]:
             state = EndpointState(local, ready, serving, terminating, frozenset(zones), frozenset(nodes))
-            yield from ((address, state) for address in addresses.split())
+            yield from ((address, state, next(names)) for address in addresses.split())
         return
     for endpoint in piece.get("endpoints") or ():
         for address in canonical((endpoint.get("addresses") or ())[:1]):
-            yield address, _state(endpoint, node)
+            yield address, _state(endpoint, node), endpoint.get("nodeName") or ""
 
 
 def _target(piece: Object, port: Object) -> int | None:

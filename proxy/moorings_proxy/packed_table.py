@@ -7,38 +7,51 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, MutableMappin
 from functools import partial
 
 from moorings_core.ports.objects import Key
-from moorings_core.ports.proxy import Endpoint, ServiceEntry, ServicePort
+from moorings_core.ports.proxy import Endpoint, NodeEndpoints, ServiceEntry, ServicePort
 
 from .endpoint_slots import EndpointSlots
+
+_PlainEndpoints = tuple[tuple[str, int, bool], ...]
+_PlainNode = tuple[str, _PlainEndpoints, tuple[str, ...]]
+_PlainPort = tuple[str, int, int, _PlainEndpoints, _PlainEndpoints, _PlainEndpoints, tuple[_PlainNode, ...]]
 
 
 def _pack(entry: ServiceEntry) -> bytes:
     """Encode, and copy: what an encoder returns lies in a buffer that was cut short, and the rest is lost to others."""
-    ports = [
-        (p.protocol, p.port, p.node_port, _plain(p.endpoints), _plain(p.local_endpoints), _plain(p.draining_endpoints)) for p in entry.ports
-    ]
+    ports = list(map(_plain_port, entry.ports))
     rest = (
         entry.cluster_ips, entry.external_ips, entry.load_balancer_ips, entry.source_ranges,
-        entry.internal_local, entry.external_local, entry.affinity, entry.health_port, entry.local_ready,
+        entry.internal_local, entry.external_local, entry.affinity, entry.health_port, entry.local_ready, entry.own_addresses,
     )  # fmt: skip
     return bytes(memoryview(marshal.dumps((ports, rest))))
 
 
-def _plain(endpoints: Iterable[Endpoint]) -> tuple[tuple[str, int, bool], ...]:
+def _plain_port(port: ServicePort) -> _PlainPort:
+    views = _plain(port.endpoints), _plain(port.local_endpoints), _plain(port.draining_endpoints)
+    nodes = tuple((node, _plain(endpoints), addresses) for node, endpoints, addresses in port.node_endpoints) if port.node_endpoints else ()
+    return port.protocol, port.port, port.node_port, *views, nodes
+
+
+def _port(plain: _PlainPort) -> ServicePort:
+    protocol, port, node_port, every, local, draining, nodes = plain
+    others = tuple(NodeEndpoints(node, _endpoints(endpoints), addresses) for node, endpoints, addresses in nodes) if nodes else ()
+    return ServicePort(protocol, port, node_port, _endpoints(every), _endpoints(local), _endpoints(draining), others)
+
+
+def _plain(endpoints: Iterable[Endpoint]) -> _PlainEndpoints:
     return tuple((address, port, local) for address, port, local in endpoints)
 
 
 def _unpack(data: bytes) -> ServiceEntry:
     ports, rest = marshal.loads(data)
-    made = (ServicePort(protocol, port, node, *map(_endpoints, views)) for protocol, port, node, *views in ports)
-    return ServiceEntry(tuple(made), *rest)
+    return ServiceEntry(tuple(map(_port, ports)), *rest)
 
 
 _endpoint: Callable[[tuple[str, int, bool]], Endpoint] = partial(tuple.__new__, Endpoint)
 """Endpoint._make, less its check: there are many."""
 
 
-def _endpoints(plain: tuple[tuple[str, int, bool], ...]) -> tuple[Endpoint, ...]:
+def _endpoints(plain: _PlainEndpoints) -> tuple[Endpoint, ...]:
     return tuple(map(_endpoint, plain))
 
 

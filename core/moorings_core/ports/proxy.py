@@ -53,6 +53,20 @@ class Endpoint(NamedTuple):
     local: bool = False
 
 
+class NodeEndpoints(NamedTuple):
+    """The endpoints that another node chooses for the traffic policy Local.
+
+    Attributes:
+        node: The Node's name.
+        endpoints: Its endpoints; never empty.
+        addresses: Its InternalIPs and ExternalIPs.
+    """
+
+    node: str
+    endpoints: tuple[Endpoint, ...]
+    addresses: tuple[str, ...] = ()
+
+
 @dataclass(frozen=True, slots=True)
 class ServicePort:
     """One port of a Service, with its endpoints. Their order is arbitrary, but the same each time that one entry is read.
@@ -65,6 +79,8 @@ class ServicePort:
         local_endpoints: The endpoints for the policy Local. They are chosen separately, and are not always a subset.
         draining_endpoints: For UDP and SCTP, the endpoints that keep their flows but get no new ones. They are terminating, or the traffic
             policy and topology hints prefer others.
+        node_endpoints: For a NodePort whose external policy is Local, what this node's pods reach at other nodes. At a node that is not
+            listed they reach nothing.
     """
 
     protocol: str
@@ -73,6 +89,7 @@ class ServicePort:
     endpoints: Collection[Endpoint] = ()
     local_endpoints: tuple[Endpoint, ...] = ()
     draining_endpoints: Collection[Endpoint] = ()
+    node_endpoints: tuple[NodeEndpoints, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,6 +107,8 @@ class ServiceEntry:
         affinity: The seconds for which a client address sticks to its endpoint, or 0 for no affinity.
         health_port: The port that reports `local_ready` over HTTP, or 0 for none.
         local_ready: The number of ready endpoints on this node.
+        own_addresses: If the external policy is Local, this Node's InternalIPs and ExternalIPs. At their NodePorts its pods reach all
+            endpoints, even if a NAT outside the node holds the address.
     """
 
     ports: tuple[ServicePort, ...]
@@ -102,6 +121,7 @@ class ServiceEntry:
     affinity: int = 0
     health_port: int = 0
     local_ready: int = 0
+    own_addresses: tuple[str, ...] = ()
 
 
 Table = Mapping[Key, ServiceEntry]

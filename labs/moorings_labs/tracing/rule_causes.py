@@ -99,6 +99,9 @@ class RuleCauses:
         if re.search(r"@(np_)?none", rule):
             scope = " on this node, and its traffic policy is Local" if hit.event.is_drop else ""
             return Drop(device, "no-endpoints", f"{service} has no ready endpoints{scope}", names)
+        if "@np_local" in rule:
+            reason = f"{service} has no ready endpoints on the node {packet.destination_ip}, and its traffic policy is Local"
+            return Drop(device, "no-endpoints", reason, names)
         if "@fw" in rule:
             return Drop(device, "service", f"{packet.source_ip} is not in the loadBalancerSourceRanges of {service}", names)
         if "@service_cidrs" in rule:

@@ -21,7 +21,7 @@ from moorings_core.kernel.nftables import SetSpec
 from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import IPVS_MARK, ProxySettings, ServiceEntry, ServicePort
 from moorings_proxy.endpoint_slots import serving
-from moorings_proxy.nftables.chains import ADDRESS_AND_PORT, CHAINS, IS_MARKED, MASK, PORT, TO_THIS_NODE, Chains
+from moorings_proxy.nftables.chains import ADDRESS_AND_PORT, ANY_ENDPOINT, CHAINS, IS_MARKED, MASK, PORT, TO_THIS_NODE, Chains
 from moorings_proxy.nftables.ruleset import TEXT, Ruleset
 from moorings_proxy.nftables.service_elements import Rendered, VirtualServer
 from moorings_proxy.nftables.slot_changes import SlotRenderer, SomeSlots
@@ -68,7 +68,7 @@ def _chains() -> dict[str, tuple[str, Sequence[str]]]:
     found: dict[str, tuple[str, Sequence[str]]] = {**MARKING}
     for name, (hook, rules) in CHAINS.items():
         found[name] = (hook, [rule.replace(TO_THIS_NODE, NODE) for rule in rules])
-    found["other-node-port"] = ("", [f"{PORT} vmap @np_other", *found["other-node-port"][1]])
+    found[ANY_ENDPOINT] = ("", [f"{PORT} vmap @np_other", *found[ANY_ENDPOINT][1]])
     found["late"] = ("", [*found["late"][1], "$FAMILY daddr @routed goto refuse"])
     found["nat-postrouting"] = (found["nat-postrouting"][0], [*found["nat-postrouting"][1], UNMARK, f"{IS_MARKED} goto translated"])
     return found

@@ -22,6 +22,8 @@ FROM_OWN_POD = f"iif {IS_POD_LINK} $FAMILY saddr $PODS"
 TO_POD = "$FAMILY daddr $ONLY_PODS"
 RAW_CHAINS = ("masquerading", "hairpin", "remember", "remember-inside", "remember-every")
 """`Ruleset.rules` has these, because nft's text can't put `ct original proto-dst` into a concatenation."""
+ANY_ENDPOINT = "any-endpoint"
+"""The chain that translates a pod's connection to a NodePort without regard to the policy Local"""
 COMPLETE = "complete"
 """The chain that `flush_guard` fills"""
 
@@ -62,7 +64,8 @@ CHAINS: Chains = {
         f"{PORT} vmap @np_none_ext",
     )),
     # A port without endpoints is left for the other node to refuse, by which `moorings check` finds a firewall between the two.
-    "other-node-port": ("", (f"{PORT} vmap @np_in", f"{PORT} vmap @np")),
+    "other-node-port": ("", (f"{ADDRESS_AND_PORT} vmap @far", f"{PORT} @np_local drop", f"goto {ANY_ENDPOINT}")),
+    ANY_ENDPOINT: ("", (f"{PORT} vmap @np_in", f"{PORT} vmap @np")),
     "node-port-inside": ("", (f"{PORT} vmap @np_in", f"{PORT} vmap @np", f"{PORT} vmap @np_none")),
     # A client without a recorded endpoint gets a random one.
     "unstuck": ("", (
@@ -71,7 +74,12 @@ CHAINS: Chains = {
         f"{ADDRESS_AND_PORT} vmap @sticky",
         f"{PORT} vmap @np_sticky",
     )),
-    "unstuck-inside": ("", (f"{ADDRESS_AND_PORT} vmap @sticky_in", f"{ADDRESS_AND_PORT} vmap @sticky", f"{PORT} vmap @np_sticky_in")),
+    "unstuck-inside": ("", (
+        f"{ADDRESS_AND_PORT} vmap @sticky_in",
+        f"{ADDRESS_AND_PORT} vmap @sticky",
+        f"{ADDRESS_AND_PORT} vmap @far_sticky",
+        f"{PORT} vmap @np_sticky_in",
+    )),
     # In a key that is an interval nft 1.0.6 swaps two bytes of the one that `meta l4proto` has, which Linux 7.3 refuses.
     "early": ("", (f"{ADDRESS_AND_PORT} @fw_on $FAMILY daddr . ct protocol . th dport . $FAMILY saddr != @fw drop",)),
     "late": ("", (f"{IS_MARKED} return", "$FAMILY daddr @cluster_ips goto refuse", "$FAMILY daddr @service_cidrs drop")),

@@ -72,7 +72,7 @@ class ElementOwnership:
         owner = self._owners[kind].get(key)
         if owner is None:
             return {}
-        if kind not in ("", "np_"):  # a set's element is the same for every owner, and the owner may be large
+        if kind not in ("", "np_", "far_"):  # a set's element is the same for every owner, and the owner may be large
             return {place: b""}
         maps = (items if owner == name else self._items_of(owner)).get(place, {})
         return {(which, key): data for which, elements in maps.items() for key, data in elements.items()}

@@ -3,7 +3,8 @@
 A packet to `address . protocol . port` finds a verdict in `svc`: go to the chain for n endpoints. That chain draws a slot below n
 and finds the endpoint in `ep` under `address . protocol . port . slot`. So rules do not grow with services, and a change costs
 its own elements. `np` and `np_ep` are the same without the address, for NodePorts. Slots of the Local view of a service start at
-LOCAL_VIEW. Chains for a number of endpoints are made when first needed and never deleted.
+LOCAL_VIEW. `far` and `far_ep` are like `svc` and `ep`, for this node's pods at other nodes' NodePorts whose policy is Local.
+Chains for a number of endpoints are made when first needed and never deleted.
 """
 
 import struct
@@ -24,6 +25,8 @@ Kind = Literal["set", "map", "verdicts"]
 TABLE = "moorings_proxy"
 LOCAL_VIEW = 0x80000000
 PROTOCOLS = {"TCP": 6, "UDP": 17, "SCTP": 132}
+SLOT_MAPS = {"lb": "ep", "np": "np_ep", "far": "far_ep"}
+"""By the start of the names of the chains that choose from them"""
 AFFINITY_SIZE = 65536
 
 
@@ -55,6 +58,8 @@ class Ruleset:
         a = self.length
         shapes: dict[str, tuple[int, Kind, int]] = {
             "ep": (a + 12, "map", a + 4), "np_ep": (12, "map", a + 4),
+            "far_ep": (a + 12, "map", a + 4), "far_sticky": (a + 8, "verdicts", 0), "far_remember": (a + 8, "verdicts", 0),
+            "far": (a + 8, "verdicts", 0),
             "sticky": (a + 8, "verdicts", 0), "np_sticky": (8, "verdicts", 0),
             "sticky_in": (a + 8, "verdicts", 0), "np_sticky_in": (8, "verdicts", 0),
             "remember": (a + 8, "verdicts", 0), "np_remember": (8, "verdicts", 0),
@@ -96,7 +101,7 @@ class Ruleset:
                 "remember-inside": self._remembering_inside, "remember-every": self._remembering_every,
             }[chain]()  # fmt: skip
         kind, _, number = chain.rpartition("-")
-        return [self._choose(kind.startswith("np"), int(number), LOCAL_VIEW if kind.endswith("l") else 0)]
+        return [self._choose(SLOT_MAPS[kind.removesuffix("l")], int(number), LOCAL_VIEW if kind.endswith("l") else 0)]
 
     def add_affinity(self, batch: Batch, identity: str, seconds: int) -> None:
         """Add what one port with affinity needs of its own: its map, the chain that looks there first, the one that writes it.
@@ -136,10 +141,10 @@ class Ruleset:
         parts.append(expressions.payload(at + 1, expressions.TRANSPORT, 2, 2))
         return parts, at + 2
 
-    def _choose(self, node_port: bool, number: int, offset: int) -> list[bytes]:
-        parts, at = self._key(node_port)
+    def _choose(self, slots: str, number: int, offset: int) -> list[bytes]:
+        parts, at = self._key(node_port=slots == "np_ep")
         parts.append(expressions.random(at, number, offset))
-        parts.append(expressions.lookup("np_ep" if node_port else "ep", 0, at + 1))
+        parts.append(expressions.lookup(slots, 0, at + 1))
         return [*parts, expressions.dnat(self.family, at + 1, at + 1 + self.length // 4)]
 
     def _original(self, node_port: bool = False) -> list[bytes]:
@@ -207,6 +212,7 @@ class Ruleset:
             [*self._original(), expressions.verdict_of("remember_in", 0)],
             [*self._original()[:1], expressions.member("cluster_ips", 0), every],
             [*self._original(), expressions.member("external", 0), every],
+            [*self._original(), expressions.verdict_of("far_remember", 0)],
             [*self._original(node_port=True), expressions.verdict_of("np_remember_in", 0)],
             [every],
         ]
@@ -263,9 +269,9 @@ def _overlap(cidrs: Sequence[str], others: Sequence[str]) -> bool:
     return any(ip_network(cidr, strict=False).overlaps(ip_network(other, strict=False)) for cidr in cidrs for other in others)
 
 
-def chain_name(count: int, *, node_port: bool = False, local: bool = False) -> str:
-    """Return the chain that chooses among count endpoints."""
-    return f"{'np' if node_port else 'lb'}{'l' if local else ''}-{count}"
+def chain_name(count: int, *, prefix: str = "", local: bool = False) -> str:
+    """Return the chain that chooses among count endpoints. prefix: that of the map of slots."""
+    return f"{prefix.removesuffix('_') or 'lb'}{'l' if local else ''}-{count}"
 
 
 def affinity_chain(identity: str) -> str:
@@ -308,6 +314,10 @@ add set $FAMILY $TABLE fw_on { type $ADDR . inet_proto . inet_service; }
 add set $FAMILY $TABLE fw { type $ADDR . inet_proto . inet_service . $ADDR; flags interval; }
 add map $FAMILY $TABLE ep { type $ADDR . inet_proto . inet_service . mark : $ADDR . inet_service; }
 add map $FAMILY $TABLE np_ep { type inet_proto . inet_service . mark : $ADDR . inet_service; }
+add map $FAMILY $TABLE far_ep { type $ADDR . inet_proto . inet_service . mark : $ADDR . inet_service; }
+add map $FAMILY $TABLE far_sticky { type $ADDR . inet_proto . inet_service : verdict; }
+add map $FAMILY $TABLE far_remember { type $ADDR . inet_proto . inet_service : verdict; }
+add map $FAMILY $TABLE far { type $ADDR . inet_proto . inet_service : verdict; }
 add map $FAMILY $TABLE sticky { type $ADDR . inet_proto . inet_service : verdict; }
 add map $FAMILY $TABLE np_sticky { type inet_proto . inet_service : verdict; }
 add map $FAMILY $TABLE sticky_in { type $ADDR . inet_proto . inet_service : verdict; }

@@ -13,11 +13,11 @@ from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import Endpoint, ServiceEntry, ServicePort
 from moorings_proxy.endpoint_slots import of_family
 
-from .chains import FOR_AFFINITY, FOR_EXTERNAL_ADDRESSES, FOR_SOURCE_RANGES
+from .chains import ANY_ENDPOINT, FOR_AFFINITY, FOR_EXTERNAL_ADDRESSES, FOR_SOURCE_RANGES
 from .ruleset import DROP, LOCAL_VIEW, REJECT, Ruleset, affinity_chain, chain_name, port_key, record_affinity_chain
 
 ElementKey = tuple[str, bytes]
-"""What one service has as a whole or not at all: ("", address . protocol . port), ("np_", protocol . port) or (set, its element)."""
+"""What one service has as a whole or not at all: ("" or "far_", address . protocol . port), ("np_", protocol . port) or (set, element)."""
 
 MapElements = dict[ElementKey, dict[str, dict[bytes, bytes]]]
 """Owned key -> map -> key -> data."""
@@ -63,6 +63,15 @@ def render(layout: Ruleset, name: Key, entry: ServiceEntry) -> Rendered:
     return Renderer(layout, name, entry).run()
 
 
+def endpoints_by_address(port: ServicePort) -> dict[str, tuple[Endpoint, ...]]:
+    """Return the endpoints behind each address of another node. Nodes behind one NAT can share an address."""
+    found: dict[str, tuple[Endpoint, ...]] = {}
+    for node in port.node_endpoints:
+        for address in node.addresses:
+            found[address] = found.get(address, ()) + node.endpoints
+    return found
+
+
 class Renderer:
     """Makes one Service's elements; a backend that chooses endpoints otherwise overrides `serve` and `serve_inside`."""
 
@@ -96,6 +105,8 @@ class Renderer:
                 node_port = port_key(port.protocol, port.node_port)
                 self.put("np_", "node_ports", node_port)
                 self._external("np_", node_port, port, every, near)
+                if entry.external_local:
+                    self._other_nodes(node_port, port)
             if ranges:
                 for address in balanced:
                     self._firewall(address + rest, ranges)
@@ -144,12 +155,28 @@ class Renderer:
         if every:  # the node and its pods are not bound to this node's endpoints
             self.serve_inside(prefix, key, port, every)
 
+    def _other_nodes(self, node_port: bytes, port: ServicePort) -> None:
+        """Lead pods to the endpoints of the node whose NodePort they ask. Left to that node, policies would not see both pods."""
+        for address in filter(self.layout.mine, self.entry.own_addresses):
+            self.put("far_", "far", self.layout.address(address) + node_port, _goto(ANY_ENDPOINT))
+        for address, endpoints in self._by_address(port).items():
+            if self.layout.mine(address) and address not in self.entry.own_addresses and (view := self._data(endpoints)):
+                key = self.layout.address(address) + node_port
+                self._slots("far_", key, view, False)
+                verdict = self._verdict("far_", len(view), False)
+                if self.entry.affinity:
+                    verdict = self._stick("far_", "", key, self.identity(port, address), view, verdict)
+                self.put("far_", "far", key, verdict)
+
+    def _by_address(self, port: ServicePort) -> dict[str, tuple[Endpoint, ...]]:
+        return endpoints_by_address(port)
+
     def serve_inside(self, prefix: str, key: bytes, port: ServicePort, view: View) -> None:
         """Let the node and its pods come to all endpoints of an external address whose policy is Local."""
         self._slots(prefix, key, view, False)
         verdict = self._verdict(prefix, len(view), False)
         if self.entry.affinity:
-            verdict = self._stick(prefix, "_in", key, port, view, verdict, local=False)
+            verdict = self._stick(prefix, "_in", key, self.identity(port, False), view, verdict)
         self.put(prefix, "np_in" if prefix else "svc_in", key, verdict)
 
     def serve(self, prefix: str, key: bytes, port: ServicePort, view: View, local: bool) -> None:
@@ -157,15 +184,14 @@ class Renderer:
         self._slots(prefix, key, view, local)
         verdict = self._verdict(prefix, len(view), local)
         if self.entry.affinity:
-            verdict = self._stick(prefix, "", key, port, view, verdict, local=local)
+            verdict = self._stick(prefix, "", key, self.identity(port, local), view, verdict)
         self.put(prefix, "np" if prefix else "svc", key, verdict)
 
-    def _stick(self, prefix: str, suffix: str, key: bytes, port: ServicePort, view: View, verdict: bytes, *, local: bool) -> bytes:
+    def _stick(self, prefix: str, suffix: str, key: bytes, identity: str, view: View, verdict: bytes) -> bytes:
         """Return the verdict that leads a client where it was before, and by the given one where it was nowhere.
 
         suffix "_in": for pods and the node itself, whose view differs from that of others.
         """
-        identity = self.identity(port, local)
         self.out.affinity[identity] = (self.entry.affinity, frozenset(view))
         self.out.optional_chains.update(FOR_AFFINITY)
         self.put(prefix, f"{prefix}sticky{suffix}", key, verdict)
@@ -180,13 +206,16 @@ class Renderer:
         found.update(zip(map(key.__add__, slots), view))  # noqa: B905  # there are more slots than endpoints
 
     def _verdict(self, prefix: str, count: int, local: bool) -> bytes:
-        name = chain_name(count, node_port=bool(prefix), local=local)
+        name = chain_name(count, prefix=prefix, local=local)
         self.out.chains.add(name)
         return _goto(name)
 
-    def identity(self, port: ServicePort, local: bool) -> str:
-        """Return a name for one view of a port: what remembers its clients, or chooses for it, is called so."""
-        text = f"{self.name}:{port.protocol}:{port.port}:{local}"
+    def identity(self, port: ServicePort, view: bool | str) -> str:
+        """Return a name for one view of a port: what remembers its clients, or chooses for it, is called so.
+
+        view: whether it has only this node's endpoints, or the address of the other node whose endpoints it has.
+        """
+        text = f"{self.name}:{port.protocol}:{port.port}:{view}"
         return hashlib.sha256(text.encode()).hexdigest()[:16]
 
     def _ranges(self) -> list[bytes]:

@@ -5,11 +5,11 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
 from moorings_core.ports.objects import Key
-from moorings_core.ports.proxy import ServiceEntry, ServicePort
+from moorings_core.ports.proxy import Endpoint, ServiceEntry, ServicePort
 from moorings_proxy.endpoint_slots import EndpointSlots
 
 from .ruleset import Ruleset
-from .service_elements import Renderer, View
+from .service_elements import Renderer, View, endpoints_by_address
 
 
 def differ_in_slots(old: ServiceEntry, new: ServiceEntry) -> bool:
@@ -54,6 +54,10 @@ class SlotRenderer(Renderer):
         assert isinstance(theirs, EndpointSlots)
         differing = dict(mine.differences(theirs, six=six))
         return SomeSlots(mine.count(six=six), dict(zip(differing, self._data(differing.values()), strict=True)))
+
+    def _by_address(self, port: ServicePort) -> dict[str, tuple[Endpoint, ...]]:
+        theirs = endpoints_by_address(self.others[port.protocol, port.port]) if self.others else {}
+        return {address: endpoints for address, endpoints in endpoints_by_address(port).items() if endpoints != theirs.get(address)}
 
     def _slots(self, prefix: str, key: bytes, view: View, local: bool) -> None:
         if not isinstance(view, SomeSlots):

@@ -148,9 +148,11 @@ def _obstacle(case: Case, judged_as: str) -> str:
 
 
 def _has_endpoint(case: Case) -> bool:
-    if case.traffic_policy == "Cluster" or case.place.node == case.arrival:
+    if case.traffic_policy == "Cluster":
         return True
-    return case.address != "ClusterIP" and case.party in (POD, case.arrival)
+    if case.address == FAR_NODE_PORT:
+        return case.place.node == FAR
+    return case.place.node == NEAR or (case.address != "ClusterIP" and case.party in (POD, NEAR))
 
 
 def _may_leave(case: Case) -> bool:

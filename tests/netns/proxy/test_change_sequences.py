@@ -14,7 +14,7 @@ from tests.unit.proxy.large_services import PLACE, SERVICES, slice_changes
 
 from moorings_core.kernel.nftables import connect, wire
 from moorings_core.ports.objects import Key
-from moorings_core.ports.proxy import Endpoint, ProxySettings, ServiceEntry, ServicePort
+from moorings_core.ports.proxy import Endpoint, NodeEndpoints, ProxySettings, ServiceEntry, ServicePort
 from moorings_proxy import endpoint_slots
 from moorings_proxy.endpoint_index import EndpointIndex
 from moorings_proxy.nftables import NftablesProxy
@@ -25,6 +25,7 @@ ADDRESSES = ["10.64.0.1", "10.64.0.2", "10.64.0.3", "10.64.0.4", "fd64::1", "fd6
 endpoints = st.lists(
     st.builds(Endpoint, st.sampled_from(ADDRESSES), st.sampled_from([80, 81]), st.booleans()), max_size=5, unique=True
 ).map(tuple)
+nodes = st.builds(NodeEndpoints, st.just("n"), endpoints, st.sampled_from([("192.0.2.7",), ("192.0.2.7", "192.0.2.8", "fd00::8")]))
 ports = st.lists(
     st.builds(
         ServicePort,
@@ -33,6 +34,7 @@ ports = st.lists(
         st.sampled_from([0, 30001, 30002]),
         endpoints,
         endpoints,
+        node_endpoints=st.lists(nodes, max_size=2).map(tuple),
     ),
     max_size=2,
     unique_by=lambda port: (port.protocol, port.port),
@@ -64,12 +66,12 @@ def dump(netns: str, families=FAMILIES) -> dict:
             found[family, name] = connection.dump(spec)
         found[family, "sets"] = connection.sets(family, "moorings_proxy")
         rules = connection.rules(family, "moorings_proxy")
-        found[family, "constant"] = {name: rule for name, rule in rules.items() if not name.startswith(("lb", "np"))}
+        found[family, "constant"] = {name: rule for name, rule in rules.items() if not name.startswith(("lb", "np", "far"))}
     connection.close()
     return found
 
 
-STICKY = {"svc": "sticky", "np": "np_sticky", "svc_in": "sticky_in", "np_in": "np_sticky_in"}
+STICKY = {"svc": "sticky", "np": "np_sticky", "svc_in": "sticky_in", "np_in": "np_sticky_in", "far": "far_sticky"}
 
 
 def check_slots(state: dict, families=FAMILIES) -> None:
@@ -84,6 +86,8 @@ def check_slots(state: dict, families=FAMILIES) -> None:
             ("np_sticky", "np_ep"),
             ("sticky_in", "ep"),
             ("np_sticky_in", "np_ep"),
+            ("far", "far_ep"),
+            ("far_sticky", "far_ep"),
         ):
             for key, verdict in state[family, verdicts].items():
                 chain = wire.string(wire.attribute_map(wire.attribute_map(verdict)[2])[2])

@@ -256,3 +256,22 @@ async def test_the_addresses_of_nodes_are_followed(lab, client) -> None:
         await join(3)
         await client.delete(NODES, "n2")
         await until(lambda: known() == {"192.0.2.3", "198.51.100.1"}, "only the second node, with the address that they shared")
+
+
+async def test_a_local_node_port_follows_the_address_of_its_endpoints_node(lab, client) -> None:
+    def served():
+        text = lab.run("node", "nft", "list map ip moorings_proxy far", check=False)
+        return {address for address in ("192.0.2.2", "192.0.2.3") if f"{address} . tcp . 30080" in text}
+
+    async def join(address):
+        await client.create(NODES, {"metadata": {"name": "n2"}, "status": {"addresses": [{"type": "InternalIP", "address": address}]}})
+
+    ports = [{"name": "http", "port": 80, "protocol": "TCP", "nodePort": 30080}]
+    await client.create(SERVICES, service(type="NodePort", externalTrafficPolicy="Local", ports=ports))
+    await client.create(ENDPOINT_SLICES, piece("10.64.2.2", node="n2"))
+    await join("192.0.2.2")
+    async with following(client, lab):
+        await until(lambda: served() == {"192.0.2.2"}, "the first address")
+        await client.delete(NODES, "n2")
+        await join("192.0.2.3")
+        await until(lambda: served() == {"192.0.2.3"}, "only the second address")

@@ -8,7 +8,7 @@ from unittest.mock import patch
 import pytest
 from hypothesis import example, given
 from tests.support.examples import examples
-from tests.unit.proxy.large_services import PLACE, PORTS, SERVICES, piece, service, slice_changes
+from tests.unit.proxy.large_services import PLACE, PORTS, SERVICES, located, piece, service, slice_changes
 
 from moorings_core.kernel.nftables import wire
 from moorings_core.kernel.nftables.element_diff import difference
@@ -67,14 +67,28 @@ def test_the_index_chooses_what_all_slices_give(chosen, changes):
 def test_the_slots_that_differ_give_the_writes_of_whole_services(chosen, changes):
     index = EndpointIndex(chosen, PLACE)
     with patch.object(endpoint_slots, "PAGE", 2):
-        new = index.entry(chosen)
+        new = located(index.entry(chosen))
         for change in changes:
             index.put(*change)
-            old, new = new, index.entry(chosen)
+            old, new = new, located(index.entry(chosen))
             assert differ_in_slots(old, new)
             for layout in (Ruleset(wire.IPV4), Ruleset(wire.IPV6)):
                 some = SlotRenderer(layout, NAME, old, new).run(), SlotRenderer(layout, NAME, new, old).run()
                 assert writes(*some) == writes(render(layout, NAME, old), render(layout, NAME, new))
+
+
+def test_each_other_node_chooses_its_own_endpoints_once_the_policy_is_local():
+    states = [("x", {}), ("x", ENDING["conditions"]), ("y", ENDING["conditions"]), ("z", {"ready": False, "serving": False}), ("here", {})]
+    endpoints = [{"addresses": [f"10.64.0.{n}"], "nodeName": node, "conditions": state} for n, (node, state) in enumerate(states)]
+    services, slices = Objects(web=service()), Objects({f"s{n}": hundred(n) for n in range(1, LARGE + 1)})
+    slices["s"] = trim_slice(piece("s", endpoints), PLACE.node)
+    entries = ServiceEntries(services, slices)
+    assert entries.get(NAME, PLACE).ports[0].node_endpoints == ()
+    services["web"] = service(externalTrafficPolicy="Local")
+    with_node_port, without = entries.get(NAME, PLACE).ports
+    chosen = {node: [endpoint.address for endpoint in endpoints] for node, endpoints, _ in with_node_port.node_endpoints}
+    assert chosen == {"x": ["10.64.0.0"], "y": ["10.64.0.2"]}
+    assert without.node_endpoints == ()
 
 
 def hundred(number, first=0, of="web"):

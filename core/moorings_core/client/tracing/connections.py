@@ -6,6 +6,7 @@ from ipaddress import ip_address, ip_network
 from itertools import islice
 
 from moorings_core.base.addresses import family_of
+from moorings_core.ports.proxy import Endpoint
 
 from . import names
 from .inventory import Party, Untraceable
@@ -154,11 +155,12 @@ class _Walk:
             yield DeadEnd(f"the loadBalancerSourceRanges of Service {frontend.service} don't admit {self._source.address}")
             return
         is_foreign = node != self._source.node
-        local_policy = _local_policy(frontend, is_foreign)
-        candidates = frontend.port.local_endpoints if local_policy else frontend.port.endpoints
+        asked = self._target.node if frontend.kind == "NodePort" else node
+        local_policy = _local_policy(frontend, is_foreign or asked != node)
+        candidates = _endpoints_on(asked, frontend, node) if local_policy else frontend.port.endpoints
         endpoints = [endpoint for endpoint in candidates if family_of(endpoint.address) == family_of(self._target.address)]
         if not endpoints:
-            where = f" on {node}, and its {local_policy} is Local" if local_policy and frontend.port.endpoints else ""
+            where = f" on {asked}, and its {local_policy} is Local" if local_policy and frontend.port.endpoints else ""
             yield DeadEnd(f"Service {frontend.service} has no ready endpoint{where}")
         for address, port, is_local in endpoints:
             source = self._source
@@ -197,6 +199,13 @@ def _local_policy(frontend: Frontend, is_foreign: bool) -> str:
     if frontend.kind == "ClusterIP":
         return "internalTrafficPolicy" if frontend.entry.internal_local else ""
     return "externalTrafficPolicy" if is_foreign and frontend.entry.external_local else ""
+
+
+def _endpoints_on(node: str, frontend: Frontend, translating: str) -> tuple[Endpoint, ...]:
+    """Return a node's endpoints for the policy Local, from the frontend of the node that translates."""
+    if node == translating:
+        return frontend.port.local_endpoints
+    return next((other.endpoints for other in frontend.port.node_endpoints if other.node == node), ())
 
 
 def _passes_health_check(frontend: Frontend) -> bool:
