@@ -29,6 +29,7 @@ from tests.bench.rounds import ROUNDS, alternate, compare
 from tests.support.policy_objects import ALL, cluster_policy, namespaces, rule, tcp
 
 POLICIES = 1000
+BUDGETS = {"TCP throughput": ">= 0.97 x", "New connections": ">= 0.93 x", "Round trips": ">= 0.97 x"}
 SLICES, SECONDS = 30, 0.015
 """A round is the median of short slices that alternate, since a few percent are less than a machine's drift within a second"""
 
@@ -118,6 +119,7 @@ def side(stack: ExitStack, prepare: Callable[[World], None] | None) -> Callable[
         for node in fabric.nodes:
             node.start()
             until(lambda node=node: not node.exchange.component.policies.busy, 300, "the policies are in the kernel")
+            until(lambda node=node: not node.exchange.component.policies.table.is_out_of_stamps, 30, "connections get stamps")
             assert "network-policy" not in problems.current()
         with world.pods["y/a"].run(socket.socket) as stranger:
             stranger.settimeout(0.3)
@@ -138,7 +140,7 @@ def main() -> None:
             for kind, slices in samples.items()
         }
         for kind in list(kinds)[:2]:
-            compare(f"{name} with 1,000 {kind}", unit, rounds[kind], "no policy", rounds["no policy"], budget=">= 0.95 x")
+            compare(f"{name} with 1,000 {kind}", unit, rounds[kind], "no policy", rounds["no policy"], budget=BUDGETS[name])
 
 
 if __name__ == "__main__":

@@ -5,4 +5,5 @@
 policies slowly and with reasons. The modules `cluster_*` do the same for ClusterNetworkPolicies, and `domain_*` for their domain names.
 Data: Pods, Namespaces, NetworkPolicies and this node's attachments in; elements of `inet moorings_policy`
 out. They stay when the agent stops, and `flush_guard` keeps pods closed if another program deletes them.
+`stamps` lets an admitted connection skip the rules until they change.
 """

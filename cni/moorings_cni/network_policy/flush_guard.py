@@ -92,7 +92,8 @@ def _rules(filled: AbstractSet[str], *, has_ipvs: bool) -> str:
     for hook, priority in HOOKS.items():
         entries = static_rules.entry_rules(hook, filled, has_ipvs=has_ipvs)
         drops = [f"{rule.partition(' jump ')[0].removesuffix(' drop')} drop" for rule in entries]
-        passes = [f"meta priority {JUDGED} meta priority set 0 accept", *static_rules.EXEMPT[hook]]
+        frequent, *rare = static_rules.EXEMPT[hook]
+        passes = [frequent, f"meta priority {JUDGED} meta priority set 0 accept", *rare]
         lines += static_rules.base_chain(TABLE, hook, priority + 1, [*passes, *drops] if drops else [])
     return "\n".join(lines)
 

@@ -11,7 +11,7 @@ from moorings_core.kernel.nftables import Batch, BatchError, Connection
 from moorings_core.kernel.nftables.element_diff import Changes, difference
 from moorings_core.ports.network import NetworkError
 
-from . import flush_guard, static_rules
+from . import flush_guard, stamps, static_rules
 from .static_rules import INET, TABLE
 
 log = get_logger(__name__)
@@ -39,6 +39,12 @@ class Table:
         """The sets for which there are rules"""
         self._guard = flush_guard.FlushGuard()
         self._guarded: flush_guard.Keys = {}
+        self._unused_stamps: list[int] = []
+        self._has_stamp = False
+        self._forwards = False
+        """Whether there are rules for forwarded packets"""
+        self.repairs = 0
+        """How often the table was not as expected, so that connections may have been given any stamp"""
 
     def close(self) -> None:
         """Close the connection; the table stays, so that policies are enforced while the agent is down."""
@@ -62,6 +68,39 @@ class Table:
     def laid(self) -> bool:
         """Whether the rules were there when they were last looked at."""
         return bool(self._rules)
+
+    @property
+    def is_out_of_stamps(self) -> bool:
+        """Whether every packet is judged until `stamps.erase` and `reuse_stamps` have run. No connection gets a stamp meanwhile."""
+        return self._forwards and not self._has_stamp and not self._unused_stamps
+
+    def reuse_stamps(self, repairs: int) -> None:
+        """Take in that `stamps.erase` has succeeded. repairs: that attribute when it began. Raises OSError."""
+        if repairs == self.repairs:
+            self._unused_stamps = sorted(stamps.every())
+            self.issue_stamp()
+
+    @property
+    def is_stamp_due(self) -> bool:
+        """Whether a change has ended the stamp, and there is another."""
+        return self._forwards and not self._has_stamp and bool(self._unused_stamps)
+
+    def issue_stamp(self) -> None:
+        """Begin the next stamp if one is due. The policies hold without it, so a refusal is only logged. Raises OSError.
+
+        It is never quick: for a new rule, the kernel validates every element of the table's verdict maps (nft_table_validate).
+        """
+        if not self.is_stamp_due:
+            return
+        try:
+            self._connection.commit(stamps.issue(self._unused_stamps.pop()))
+        except BatchError as error:
+            log.warning("stamping connections failed, so policies judge every packet", error=str(error))
+            self._unused_stamps.clear()
+            return
+        self._has_stamp = True
+        for chain in stamps.CHAINS:
+            self._rules |= self._connection.rules(INET, TABLE, chain.name)
 
     def exists(self) -> bool:
         """Whether the table is there."""
@@ -97,6 +136,9 @@ class Table:
                 for name in {name for name in (*changes.add, *changes.delete) if static_rules.is_whole(name)}:
                     static_rules.rewrite(changes, name, desired.get(name, {}), actual.get(name, {}))
                 count += changes.count
+                if count:
+                    self.repairs += 1
+                    self._unused_stamps.clear()
                 self._commit(changes, {name: frozenset(desired.get(name, ())) for name in flush_guard.TYPES})
                 self._sizes = Counter({name: len(elements) for name, elements in desired.items()})
                 self._foreign = foreign
@@ -131,6 +173,7 @@ class Table:
         if filled != self._searched:
             self._search(filled)
         self._guard.hold(self._guarded)
+        self.issue_stamp()
 
     def _search(self, filled: Iterable[str]) -> None:
         """Change the rules. The first command fails if the table was deleted: with only some elements it could allow too much."""
@@ -143,6 +186,8 @@ class Table:
 
     def _note_rules(self, filled: AbstractSet[str]) -> None:
         self._searched = filled
+        self._has_stamp = False
+        self._forwards = bool(static_rules.entry_rules("forward", filled))
         self._rules = self._connection.rules(INET, TABLE)
 
     def changed(self) -> bool:
@@ -185,10 +230,17 @@ class Table:
         if guarded is not None:
             self._guard.narrow(guarded)
         if batch:
-            self._connection.commit(batch)
+            self._commit_without_stamp(batch)
         if guarded is not None:
             self._guarded = guarded
             self._guard.hold(guarded)
+
+    def _commit_without_stamp(self, batch: Batch) -> None:
+        stamps.withdraw(batch)
+        self._connection.commit(batch)
+        self._has_stamp = False
+        for chain in stamps.CHAINS:
+            self._rules.pop(chain.name, None)
 
 
 def _load_rules(preamble: str, filled: AbstractSet[str]) -> None:

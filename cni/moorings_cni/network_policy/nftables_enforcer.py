@@ -28,6 +28,7 @@ from moorings_core.ports.network import Attachment, NetworkError
 from moorings_core.ports.objects import Key, Object, key_of, labels_of, resource_version_of
 from moorings_core.ports.simulation import REAL_NODES
 
+from . import stamps
 from .audit import is_audited
 from .cluster_model import cluster_policy_of, node_of
 from .cluster_watch import ClusterPolicyWatch
@@ -55,6 +56,8 @@ METRIC = "moorings_network_policy_packets"
 CLOSED_METRIC = "moorings_network_policy_namespace_closed"
 REOPEN = 60.0
 """Seconds after which the rules of a closed namespace are tried again, unless its policies change before."""
+ERASE_PAUSE = 10.0
+"""Seconds between two erasures of the connections' stamps, each of which reads all of conntrack."""
 COMPONENT = "network-policy"
 INLINE = 64
 """Up to so many changes or elements are processed on the event loop: that takes less time than waking a thread."""
@@ -85,6 +88,7 @@ class PolicyEnforcer:
         self._namespaces = Informer(client, NAMESPACES)
         self._compiler, self.table = Compiler(), Table()
         self._wake, self._needed, self._started = asyncio.Event(), asyncio.Event(), asyncio.Event()
+        self._out_of_stamps = asyncio.Event()
         self._turn = asyncio.Lock()
         self._news: list[Callable[[], None]] = []
         self._taken: dict[tuple[str, Key], _Taken] = {}
@@ -131,6 +135,7 @@ class PolicyEnforcer:
                     tasks.create_task(self._follow_peers())
                     tasks.create_task(self.cluster_policies.run())
                     tasks.create_task(self._listen())
+                    tasks.create_task(self._recycle_stamps())
                     await self._adopt()
                     await self._policies.synced(timeout=24 * 3600)
                     await self.cluster_policies.synced()
@@ -155,7 +160,7 @@ class PolicyEnforcer:
         for count in self._compiler.count(self.table.counters()):
             labels = (("policy", str(count.policy)), ("pod", str(count.pod)), ("direction", count.direction))
             for verdict, packets in (("allowed", count.allowed), ("denied", count.denied)):
-                yield metrics.Metric(METRIC, "Packets of new and asking flows", (*labels, ("verdict", verdict)), packets)
+                yield metrics.Metric(METRIC, "Packets that policies have judged", (*labels, ("verdict", verdict)), packets)
 
     async def admit(self, attachment: Attachment) -> None:
         """Enforce the policies of a pod that is being attached. Raises NetworkError: then it must not start."""
@@ -212,6 +217,20 @@ class PolicyEnforcer:
         finally:
             monitor.close()
 
+    async def _recycle_stamps(self) -> None:
+        """Erasing takes long on a busy node, so changes and new pods don't wait for it."""
+        while True:
+            await self._out_of_stamps.wait()
+            try:
+                repairs = self.table.repairs
+                await asyncio.to_thread(stamps.erase)
+                async with self._turn:
+                    await run_to_completion(self.table.reuse_stamps, repairs)
+            except OSError as error:
+                log.warning("erasing the connections' stamps failed, so policies judge every packet", error=str(error))
+            await asyncio.sleep(ERASE_PAUSE)
+            self._out_of_stamps.clear()
+
     async def _follow_peers(self) -> None:
         await self._needed.wait()
         async with asyncio.TaskGroup() as tasks:
@@ -259,6 +278,8 @@ class PolicyEnforcer:
                 await self._domains.expire()
                 await self._commit()
                 await self._heal()
+                if self.table.is_out_of_stamps:
+                    self._out_of_stamps.set()
             self._report()
         except (NetworkError, BatchError, OSError) as error:
             problems.report(COMPONENT, f"changes of NetworkPolicies are not enforced, and no pod can start: {error}")
@@ -311,6 +332,8 @@ class PolicyEnforcer:
         if closed:
             await self._reopen(closed[:-1])
         self._domains.listen()
+        if self.table.is_stamp_due:
+            await run_to_completion(self.table.issue_stamp)
 
     def _start_watches(self) -> list[Informer]:
         """Start the watches that the policies need; return those that have not synced."""

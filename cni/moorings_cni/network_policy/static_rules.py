@@ -18,8 +18,8 @@ Gateways are peers like pods (see `gateway_pods`). `gateways` has their source a
 Otherwise a node always reaches its own pods and they reach it: looked at is what is forwarded, and at the output hook what has another
 machine's or a pod's source address. That is what IP virtual servers send on: they take a packet in as the node's own and put it out
 again without the forward hook. Source: Linux net/netfilter/ipvs/ip_vs_xmit.c, ip_vs_nat_send_or_cont.
-Only the original direction is looked at, and each packet of it: answers follow what was asked, and a connection that is no longer
-allowed stops.
+Only the original direction is looked at: answers follow what was asked. A forwarded connection is judged again after each change (see
+`stamps`), and any other at each packet, so one that is no longer allowed stops.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ import struct
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from ipaddress import ip_address
 
-from moorings_cni import flow_rules
+from moorings_cni import flow_rules, tunnel_device
 from moorings_core.kernel.nftables import SetSpec
 from moorings_core.kernel.nftables.element_diff import Changes
 
@@ -39,6 +39,10 @@ ANY = 0xFFFFFF
 """The class that stands for every peer."""
 JUDGED = "fffe:0"
 """The priority of a packet that has passed, until `flush_guard` sets it to 0. Queueing disciplines treat the two alike."""
+JUDGED_PRIORITY = 0xFFFE0000
+PASS_STAMPED = "pass_stamped"
+STAMP = "stamp"
+"""Two chains that `stamps` fills, and that the text empties"""
 LOOKUP = re.compile(r"(?<!!= )@(\w+)")
 EXCLUSION = re.compile(r" ip6? [sd]addr != @(\w+)")
 FAMILIES = {4: ("ip", "ipv4_addr", 4), 6: ("ip6", "ipv6_addr", 16)}
@@ -108,7 +112,11 @@ CLUSTER_VERDICT = (
 CLUSTER_PASS = (f"meta priority set {JUDGED}", "$IP $MINE @$D$V meta oif != 0 goto $CHAIN$V")
 """A packet for the node itself has no output interface"""
 CLUSTER_DENY = ("$IP saddr . $IP daddr @cluster_$D_self$V goto done", "goto denied_$D")
-ANSWERS = ("ct direction reply accept", "ct state related accept")
+REPLY = "ct direction reply accept"
+RELATED = "ct state related accept"
+TUNNEL = f"ct state untracked udp dport {tunnel_device.PORT} accept"
+"""Saves the lookups for VXLAN's outer packets, whose contents are judged when they are forwarded. `nat_rules` leaves only those of nodes
+untracked on output, and drops all others on input"""
 ENTRY = (
     "$IP $MINE @cluster_$D$V $ONLY jump cluster_$CHAIN$V",
     "$IP $MINE @$D$V $IP $MINE != @cluster_$D$V $ONLY jump $CHAIN$V",
@@ -117,7 +125,8 @@ NEIGHBOUR_DISCOVERY = "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } a
 CLUSTER_LINKS = f"{CLUSTER}links"
 LINK_LOCAL = f"ip6 saddr {{ ::, fe80::/10 }} iif @{CLUSTER_LINKS} drop"
 """Rules find a pod by its source address. From these it would reach its node unchecked, so a pod with an egress Deny may not use them"""
-EXEMPT = {"forward": ANSWERS, "output": ANSWERS, "input": (*ANSWERS, NEIGHBOUR_DISCOVERY)}
+EXEMPT = {"forward": (REPLY, RELATED), "output": (TUNNEL, REPLY, RELATED), "input": (TUNNEL, REPLY, RELATED, NEIGHBOUR_DISCOVERY)}
+"""By hook, the most frequent first"""
 HOOKS = {"forward": -5, "output": -5, "input": 150}
 """The input chain follows IP virtual servers, which take packets for a Service away from that hook"""
 CHAIN_OF = {"in": "enter", "out": "leave"}
@@ -164,7 +173,7 @@ def text(*, report: bool = True, filled: Collection[str] | None = None) -> str:
     report: drops go to the flow log. filled: the sets that may have elements; by default all.
     """
     filled = sets() if filled is None else filled
-    chains = {"done": [f"meta priority set {JUDGED}"], **flow_rules.denied_chains(report=report)}
+    chains = {"done": [f"meta priority set {JUDGED}"], PASS_STAMPED: [], STAMP: [], **flow_rules.denied_chains(report=report)}
     lines = [f"add table inet {TABLE}", *(flow_rules.declarations(TABLE) if report else ())]
     lines.append(f"add set inet {TABLE} {CLUSTER_LINKS} {{ type iface_index; }}")
     for version, (_, kind, _) in FAMILIES.items():
@@ -178,8 +187,15 @@ def text(*, report: bool = True, filled: Collection[str] | None = None) -> str:
     lines += [f"add rule inet {TABLE} {name} {rule}" for name in chains for rule in chains[name]]
     for hook, priority in HOOKS.items():
         entries = entry_rules(hook, filled)
-        lines += base_chain(TABLE, hook, priority, [*EXEMPT[hook], *entries] if entries else [])
+        lines += base_chain(TABLE, hook, priority, _hook_rules(hook, entries) if entries else [])
     return "\n".join(lines)
+
+
+def _hook_rules(hook: str, entries: Sequence[str]) -> list[str]:
+    """Only forwarding has stamps: other hooks judge by fewer rules, and IP virtual servers may change a connection's endpoint."""
+    if hook != "forward":
+        return [*EXEMPT[hook], *entries]
+    return [REPLY, f"jump {PASS_STAMPED}", RELATED, *entries, f"meta priority {JUDGED} goto {STAMP}"]
 
 
 def entry_rules(hook: str, filled: Collection[str], *, has_ipvs: bool = True) -> list[str]:

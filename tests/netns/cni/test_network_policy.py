@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 import socket
 import subprocess
 
@@ -47,7 +48,7 @@ def world(fabric):
 def test_only_a_node_with_an_isolated_pod_has_hooks_and_more_policies_add_no_rules(world):
     def listed(node, kind):
         entries = [entry[kind] for entry in json.loads(node.sh("nft", "-s", "-j", "list", "ruleset"))["nftables"] if kind in entry]
-        return [entry for entry in entries if entry["table"].startswith("moorings_policy")]
+        return [entry for entry in entries if entry["table"].startswith("moorings_policy") and "stamp" not in entry.get("chain", "")]
 
     def has_hooks(node):
         return any("hook" in chain for chain in listed(node, "chain"))
@@ -182,10 +183,12 @@ def test_replies_and_traffic_of_the_own_node_are_always_allowed(world):
     assert ask_udp(pod.path, world.addresses("y/a")[1], 81)
 
 
-def test_a_deleted_or_changed_policy_table_is_repaired(world):
+def test_a_deleted_or_changed_policy_table_is_repaired(world, monkeypatch):
+    monkeypatch.setattr("moorings_cni.network_policy.nftables_enforcer.ERASE_PAUSE", 0)
     world.obey(("x", DENY))
     node = world.pods["x/a"].node
-    before = node.sh("nft", "-s", "list", "table", "inet", "moorings_policy")
+    until(lambda: "STAMP" in table(node), what="connections get stamps")
+    before = table(node)
     node.sh("nft", "delete", "table", "inet", "moorings_policy")
     until(lambda: table(node) == before, what="the table is back")
     node.sh("nft", "flush", "chain", "inet", "moorings_policy", "enter4")
@@ -210,7 +213,7 @@ def dropped(node, address: str) -> int:
 
 
 def table(node) -> str:
-    """Return the table without its counters; "" when there is none."""
+    """Return the table without its counters and the number of its stamp; "" when there is none."""
     command = ["nsenter", f"--net={node.path}", "nft", "-s", "list", "table", "inet", "moorings_policy"]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
-    return done.stdout
+    return re.sub(r"0x[9b][0-9a-f]{3}0000", "STAMP", done.stdout)

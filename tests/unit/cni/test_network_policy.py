@@ -165,7 +165,7 @@ def test_a_peer_that_comes_costs_one_element_and_a_policy_nothing_that_no_pod_he
 
 
 def test_the_number_of_rules_is_fixed():
-    assert static_rules.text(report=False).count("add rule") == 151
+    assert static_rules.text(report=False).count("add rule") == 155
 
 
 @given(

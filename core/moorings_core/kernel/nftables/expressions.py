@@ -9,7 +9,9 @@ from .wire import attribute, nested, number, text
 
 NETWORK = 1
 TRANSPORT = 2
+META_PRIORITY = 2
 META_L4PROTO = 16
+CT_MARK = 3
 CT_DESTINATION_IP = 20
 CT_DESTINATION_IP6 = 22
 CT_PROTO_DST = 12
@@ -59,6 +61,21 @@ def source_is_local(register: int) -> list[bytes]:
     return [load, _expression("cmp", _register(1, register), number(2, 0), data)]
 
 
+def connection_mark_is(value: int, mask: int) -> list[bytes]:
+    """Go on only if the packet is tracked, and the bits of a mask have this value in its connection's mark. Uses register 0."""
+    return [*_connection_mark(mask, 0), _expression("cmp", _register(1, 0), number(2, 0), _word(3, value))]
+
+
+def set_connection_mark(*, keep: int, add: int) -> list[bytes]:
+    """Keep some bits of the connection's mark, and set some of the others. Uses register 0."""
+    return [*_connection_mark(keep, add), _expression("ct", number(2, CT_MARK), _register(4, 0))]
+
+
+def set_priority(priority: int) -> list[bytes]:
+    """Set the packet's priority. Uses register 0."""
+    return [_expression("immediate", _register(1, 0), _word(2, priority)), _expression("meta", number(2, META_PRIORITY), _register(3, 0))]
+
+
 def masquerade() -> bytes:
     """Translate the source to the outgoing interface's address, with fully random ports: no clash under load."""
     return _expression("masq", number(1, 1 << 4))
@@ -80,6 +97,15 @@ def update(name: str, key: int, data: int, timeout: int) -> bytes:
     return _expression(
         "dynset", text(1, name), number(3, 1), _register(4, key), _register(5, data), attribute(6, struct.pack(">Q", timeout))
     )
+
+
+def _connection_mark(mask: int, xor: int) -> list[bytes]:
+    load = _expression("ct", _register(1, 0), number(2, CT_MARK))
+    return [load, _expression("bitwise", _register(1, 0), _register(2, 0), number(3, 4), _word(4, mask), _word(5, xor))]
+
+
+def _word(kind: int, value: int) -> bytes:
+    return nested(kind, attribute(1, struct.pack("=I", value)))
 
 
 def _register(kind: int, index: int) -> bytes:
