@@ -27,6 +27,7 @@ missing_rows() {
 
 # Prints the folders of build/ that are missing. Each holds whole packages, which tests run without installing them.
 missing_trees() {
+    if wanted ceph && [ -d build/ceph ] && [ ! -e build/ceph/usr/bin/ceph-mgr ]; then rm -r build/ceph; fi  # it lacks packages
     for entry in ceph:ceph vm:nfs vm:lvm vm:selinux vm:vm tests:bind tests:podman tests:docker tests:postgresql tests:ufw; do
         if wanted "${entry%:*}" && [ ! -d "build/${entry#*:}" ]; then echo "${entry#*:}"; fi
     done
@@ -88,8 +89,10 @@ tree_packages() {
         bind) echo bind9 bind9-libs; return ;;  # their other libraries come with dig
         ufw) echo ufw; return ;;
         vm) dependencies '^linux-image-' linux-image-cloud-amd64; return ;;
-        ceph) set -- ceph-base ceph-common ceph-fuse ceph-mds ceph-mon ceph-osd python3-ceph-argparse python3-ceph-common python3-prettytable \
-            python3-rados python3-wcwidth qemu-block-extra qemu-system-common qemu-utils ;;
+        ceph) set -- ceph-base ceph-common ceph-fuse ceph-mds ceph-mgr ceph-mgr-modules-core ceph-mon ceph-osd \
+            python3-ceph-argparse python3-ceph-common python3-cephfs python3-prettytable python3-rados python3-rbd python3-wcwidth \
+            python3-dateutil python3-six python3-yaml python3-requests $(dependencies '^python3-' python3-requests) \
+            qemu-block-extra qemu-system-common qemu-utils ;;
         podman) set -- podman conmon ;;
         nfs) set -- nfs-common nfs-kernel-server ;;
         lvm) set -- lvm2 dmsetup dmeventd cryptsetup-bin thin-provisioning-tools udev ;;

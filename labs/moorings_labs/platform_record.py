@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, replace
-from typing import Literal
+from typing import Any, Literal
 
 from moorings_core.base import atomic_files
 
@@ -35,10 +35,14 @@ class Nic:
 
 @dataclass(frozen=True, slots=True)
 class BareMachine:
-    """A machine that runs a service manager and no moorings. nic None: it has its address in the lab's subnet."""
+    """A machine that runs a service manager and no moorings. nic None: it has its address in the lab's subnet.
+
+    disks: the paths of its empty disks for Ceph.
+    """
 
     hostname: str
     nic: Nic | None = None
+    disks: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,14 +80,16 @@ def load(layout: Layout) -> Platform | None:
         fields = json.loads(file.read_bytes())
         if fields["format"] != FORMAT:
             raise BrokenState(f"{file} has format {fields['format']}: use the release of moorings that created the lab")
-        machines = {
-            name: BareMachine(machine["hostname"], machine["nic"] and Nic(**machine["nic"])) for name, machine in fields["machines"].items()
-        }
+        machines = {name: _machine(machine) for name, machine in fields["machines"].items()}
         return Platform(fields["like"], fields["is_empty"], fields["parameters"], machines)
     except (FileNotFoundError, NotADirectoryError):
         return None
     except (ValueError, LookupError, TypeError) as error:
         raise BrokenState(f"{file} cannot be read ({error}): restore it, or take the lab down") from None
+
+
+def _machine(fields: Mapping[str, Any]) -> BareMachine:
+    return BareMachine(fields["hostname"], fields["nic"] and Nic(**fields["nic"]), tuple(fields.get("disks", ())))
 
 
 def save(layout: Layout, platform: Platform) -> None:

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.machines import MAX_NODE_NAME, NODE, SERVER, MachinesConfig
 
-from . import parameters
+from . import own_ceph, parameters
 from .backends import installed
 from .machines_section import MOST_MACHINES
 from .parameters import Problem, Use
@@ -31,6 +31,7 @@ def problems(config: ClusterConfig) -> Iterator[Problem]:
     elif machines.hosts or machines.pools:
         yield from _servers(config)
         yield from _hosts(machines) if machines.hosts else _pools(config)
+        yield from _ceph_disks(machines)
     if (count := len(machines.hosts) + sum(pool.count for pool in machines.pools)) > MOST_MACHINES:
         yield Problem("machines", f"expected at most {MOST_MACHINES} machines, got {count}")
 
@@ -57,6 +58,19 @@ def _hosts(machines: MachinesConfig) -> Iterator[Problem]:
     for field, value in (("allowFrom", machines.allow_from), ("parameters", machines.parameters)):
         if value:
             yield Problem(f"machines.{field}", "applies only to pools, which a cloud creates: leave it out")
+
+
+def _ceph_disks(machines: MachinesConfig) -> Iterator[Problem]:
+    indexes = [index for index, host in enumerate(machines.hosts) if host.ceph_disks]
+    if 0 < len(indexes) < own_ceph.COPIES:
+        text = f"Ceph keeps {own_ceph.COPIES} copies on as many hosts, but only {len(indexes)} have cephDisks: give disks to more hosts"
+        yield Problem(f"machines.hosts[{indexes[0]}].cephDisks", text)
+    for index in indexes:
+        path = f"machines.hosts[{index}].cephDisks"
+        disks = machines.hosts[index].ceph_disks
+        if len(disks) > own_ceph.MOST_DISKS:
+            yield Problem(path, f"expected at most {own_ceph.MOST_DISKS} disks, got {len(disks)}")
+        yield from _repeated(f"{path}[{{}}]", disks)
 
 
 def _pools(config: ClusterConfig) -> Iterator[Problem]:

@@ -109,6 +109,7 @@ _SSH = record(
 _ADDRESS = _matching(
     r"[A-Za-z0-9_:][A-Za-z0-9_.:-]{0,252}", "an IP address, a host name or an SSH alias (user and port go in machines.ssh)"
 )
+_DEVICE = _matching(r"/dev(/[A-Za-z0-9_][A-Za-z0-9_.:@#+=-]{0,254}){1,4}", "a block device such as /dev/disk/by-id/nvme-a")
 _HOST = _requiring(
     "address",
     HostConfig,
@@ -116,6 +117,7 @@ _HOST = _requiring(
         "address": ("address", _ADDRESS),
         "name": ("name", name),
         "nodeIP": ("node_ip", with_schema(_node_ip, {"anyOf": [schema_of(address), schema_of(list_of(address))]})),
+        "cephDisks": ("ceph_disks", list_of(_DEVICE)),
         **_NODE_FIELDS,
     },
 )

@@ -33,6 +33,7 @@ class HostConfig:
         name: The node's name, or "" for the host name.
         node_ip: The addresses at which other hosts reach it.
         taints: The Node's taints, each as `KEY[=VALUE]:EFFECT`.
+        ceph_disks: The paths of the block devices that it gives to the cluster's own Ceph.
     """
 
     address: str
@@ -41,6 +42,7 @@ class HostConfig:
     node_ip: tuple[str, ...] = ()
     labels: Mapping[str, str] = field(default_factory=dict)
     taints: tuple[str, ...] = ()
+    ceph_disks: tuple[str, ...] = field(default=(), kw_only=True)
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,6 +17,7 @@ from moorings_core.ports.simulation import REAL_NODES
 from moorings_labs import cloud_process
 from moorings_labs.lab import Lab, LabError, LabTimeout, find_lab
 from moorings_labs.lifecycle import lab_lifecycle
+from moorings_labs.node import ceph_machine
 from moorings_labs.platform_record import CLIENT, Like, Platform
 
 from . import client, cluster_file, gateway, metal
@@ -85,6 +86,8 @@ def plan(like: Like, text: str, config: ClusterConfig, *, empty: bool, hosts: in
     if is_empty and like == "metal":
         machines = replace(machines, hosts=machines.hosts or metal.default_hosts(hosts or DEFAULT_HOSTS))
         bare = metal.machines(machines.hosts) | bare
+    if any(machine.disks for machine in bare.values()):
+        ceph_machine.require_packages()
     return Blueprint(Platform(like, is_empty, place, bare), text, machines)
 
 

@@ -25,7 +25,8 @@ def machines(hosts: Sequence[HostConfig]) -> dict[str, BareMachine]:
     names = [_name(host, number) for number, host in enumerate(hosts, 1)]
     if repeated := [name for name in names if [CLIENT, *names].count(name) > 1]:
         raise LabError(f"machines.hosts: the lab would have two machines called {repeated[0]}: give the host another `name`")
-    return {name: BareMachine(name, _nic(address, addresses) if address else None) for name, address in zip(names, addresses, strict=True)}
+    nics = [_nic(address, addresses) if address else None for address in addresses]
+    return {name: BareMachine(name, nic, host.ceph_disks) for name, nic, host in zip(names, nics, hosts, strict=True)}
 
 
 def write_access(lab: Lab, config: MachinesConfig, public_key: str) -> None:

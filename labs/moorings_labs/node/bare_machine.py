@@ -13,12 +13,13 @@ from moorings_labs.image import golden_image
 from moorings_labs.layout import Layout
 from moorings_labs.platform_record import CLIENT, Platform
 
-from . import identity, platform_environment, root_plan, seed
+from . import ceph_machine, identity, platform_environment, root_plan, seed
 from .root_plan import RootPlan, bind
 
 SOCKETS = "/run/lab/sockets"
 SERVICES_STARTED = "services-started"
 OF_THE_MACHINE = (
+    "/etc/ceph",
     "/etc/cni",
     "/etc/containerd",
     "/etc/moorings",
@@ -28,6 +29,7 @@ OF_THE_MACHINE = (
     "/opt/cni",
     "/opt/moorings",
     "/usr/local/bin/moorings",
+    "/var/lib/ceph",
     "/var/lib/cni",
     "/var/lib/kubelet",
     "/var/lib/moorings",
@@ -47,11 +49,14 @@ def configuration(
         places = (Path("/var/lib/containerd"), Path("/run/containerd"), root, Path("/etc/containerd/certs.d"))
         containerd = golden_image.configuration(*places, oci_runtime.PLACE, snapshotter.snapshotter(), cni=DEBIAN_CNI)
         seed.write_host(layout, name, containerd, platform_environment.variables(layout, platform))
+    has_ceph = name != CLIENT and any(machine.disks for machine in platform.machines.values())
+    packages = ceph_machine.prepare(layout, name, platform.machines[name].disks) if has_ceph else []
     groups = cgroups.make_root(layout.cgroup, name)
+    plan = _root(layout, name, platform, hosts, groups, mounts)
     manager = [os.path.realpath(sys.executable), "-I", "-S", f"{seed.PLACE}/guest/service_manager.py"]
     return {
         "hostname": platform.machines[name].hostname,
-        "root": _root(layout, name, platform, hosts, groups, mounts),
+        "root": plan | {"binds": [*plan["binds"], *packages]},
         "cgroup_roots": list(map(str, groups.values())),
         "booted": f"{SOCKETS}/{identity.BOOTED}",
         "sysctls": {"/proc/sys/net/ipv4/ip_forward": "0"},

@@ -34,11 +34,12 @@ SET_UP = f"""\
 mkdir -p /run/systemd/system /run/sshd /run/lock /etc/systemd/system/multi-user.target.wants
 if [ ! -e /var/lib/lab-first-boot ]; then
     cp -R --remove-destination {PLACE}/root/. /
-    for unit in {PLACE}/units/*.service; do [ ! -e "$unit" ] || ln -sf "$unit" /etc/systemd/system/multi-user.target.wants/; done
+    for unit in {PLACE}/units/*[!@].service; do [ ! -e "$unit" ] || ln -sf "$unit" /etc/systemd/system/multi-user.target.wants/; done
     [ ! -e {PLACE}/units/ssh.service ] || id sshd >/dev/null 2>&1 || useradd --system -d /run/sshd -s /usr/sbin/nologin sshd
     touch /var/lib/lab-first-boot
 fi
 sh -e {PLACE}/users.sh
+[ ! -e {PLACE}/boot.sh ] || sh -e {PLACE}/boot.sh
 """
 USERS = f"""\
 for file in {PLACE}/keys/*; do
@@ -59,6 +60,16 @@ def directory(layout: Layout, name: str) -> Path:
 def add_file(layout: Layout, name: str, path: str, content: str, mode: int = 0o644) -> None:
     """Give a machine a file at its first boot."""
     _write(directory(layout, name) / "root" / path.lstrip("/"), content, mode)
+
+
+def add_unit(layout: Layout, name: str, unit: str, content: str) -> None:
+    """Give a machine a unit, as a package does."""
+    _write(directory(layout, name) / "units" / unit, content)
+
+
+def set_boot_script(layout: Layout, name: str, script: str) -> None:
+    """Have a machine run a script at each boot, before its services start."""
+    _write(directory(layout, name) / "boot.sh", script)
 
 
 def host_key(layout: Layout, name: str) -> str:

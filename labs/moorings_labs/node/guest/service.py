@@ -35,7 +35,7 @@ class Service:
 
     def load(self) -> None:
         """Read the unit's files. As under systemd, later changes count only after `daemon-reload`."""
-        self.settings = unit_files.parse("\n".join(file.read_text() for file in unit_files.sources(self.name)))
+        self.settings = unit_files.parse(unit_files.text_of(self.name))
 
     def value(self, key: str, default: str = "") -> str:
         """Return the last value of a key."""

@@ -16,14 +16,28 @@ Settings = dict[str, list[str]]
 
 
 def find(name: str) -> Path | None:
-    """Return the file of a unit."""
-    return next((file for file in (LOCAL / name, VENDOR / name) if file.is_file()), None)
+    """Return the file of a unit, or of its template."""
+    files = (directory / candidate for candidate in (name, template_of(name)) for directory in (LOCAL, VENDOR))
+    return next((file for file in files if file.is_file()), None)
+
+
+def template_of(name: str) -> str:
+    """Return a@.service for a@b.service, and any other name as it is."""
+    return re.sub(r"@.*\.service$", "@.service", name)
+
+
+def text_of(name: str) -> str:
+    """Return a unit with its drop-ins, and with its instance in place of %i."""
+    instance = name.partition("@")[2].removesuffix(".service")
+    text = "\n".join(file.read_text() for file in sources(name))
+    return text.replace("%i", instance) if instance else text
 
 
 def sources(name: str) -> list[Path]:
     """Return a unit's file and its drop-ins; nothing without a file."""
     file = find(name)
-    return [file, *sorted((LOCAL / f"{name}.d").glob("*.conf"))] if file else []
+    drop_ins = {drop_in for owner in (name, template_of(name)) for drop_in in (LOCAL / f"{owner}.d").glob("*.conf")}
+    return [file, *sorted(drop_ins, key=lambda drop_in: drop_in.name)] if file else []
 
 
 def parse(text: str) -> Settings:
