@@ -4,6 +4,6 @@
 
 - Commands: `cluster_status` runs the survey for `moorings cluster status`, on the server that `server_choice` finds.
   `check` sends real traffic and data, and `cis` checks security.
-- Server: `exporter` publishes the same survey as metrics.
+- Server: `exporter` publishes the same survey as metrics, and `ceph_watch` reports the health of the hosts' own Ceph.
 - Nodes report their own failures, through `base.problems` and `client.problem_reports`.
 """

@@ -114,7 +114,7 @@ class CephDriver:
             raise StorageError(f"{problem.path}: {problem.text}")
         monitors = monitors_of(self.parameters.get("monitors"))
         if not monitors:
-            raise StorageError("the parameter monitors is missing: only a lab starts its own Ceph")
+            raise StorageError("the parameter monitors is missing: name them, or give hosts cephDisks and run `moorings apply`")
         return Credentials(monitors, str(self.parameters.get("secret") or SECRETS[self.backend]), self.client)
 
     def _filesystem(self) -> Filesystem:

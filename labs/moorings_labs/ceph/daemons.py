@@ -1,18 +1,16 @@
 """The smallest real Ceph: one monitor, one BlueStore OSD on a sparse file and one MDS, with cephx and without a manager.
 
-Source: Ceph's "Manual Deployment" and configuration reference; src/auth/Crypto.cc for the format of keys.
+Source: Ceph's "Manual Deployment" and configuration reference.
 """
 
-import base64
-import os
 import shutil
-import struct
 import uuid
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
 from moorings_core.base import atomic_files, programs
+from moorings_core.clusters.lifecycle.ceph import recipes
 from moorings_core.ports.errors import MooringsError
 
 PORT = 3300
@@ -21,10 +19,10 @@ COMMAND_SECONDS = 180
 PACKAGES = {"ceph": "ceph-common", "rbd": "ceph-common", "ceph-mon": "ceph-mon", "ceph-osd": "ceph-osd", "ceph-mds": "ceph-mds"}
 ADVICE = "`scripts/setup.sh ceph` unpacks Ceph without starting a service"
 CAPS = {
-    "mon.": {"mon": "allow *"},
-    "client.admin": {"mon": "allow *", "osd": "allow *", "mds": "allow *", "mgr": "allow *"},
-    "osd.0": {"mon": "allow profile osd", "osd": "allow *", "mgr": "allow profile osd"},
-    "mds.a": {"mon": "allow profile mds", "osd": "allow rwx", "mds": "allow *", "mgr": "allow profile mds"},
+    "mon.": recipes.CAPS["mon"],
+    "client.admin": recipes.CAPS["admin"],
+    "osd.0": recipes.CAPS["osd"],
+    "mds.a": recipes.CAPS["mds"],
 }
 CONFIGURATION = """\
 [global]
@@ -110,7 +108,7 @@ class Daemons:
         for name in ("mon", "osd", "mds"):
             (self.directory / name).mkdir()
         keyring = self.directory / "keyring"
-        atomic_files.write(keyring, "".join(_keyring_entry(name) for name in CAPS).encode())
+        atomic_files.write(keyring, "".join(recipes.keyring_entry(name, caps) for name, caps in CAPS.items()).encode())
         draft = self.directory / "draft.conf"
         text = CONFIGURATION.format(fsid=uuid.uuid4(), address=self.address, port=self.port, directory=self.directory, capacity=CAPACITY)
         atomic_files.write(draft, text.encode())
@@ -131,12 +129,6 @@ def missing() -> str:
 
 def _program(name: str) -> str:
     return programs.find(name) or name
-
-
-def _keyring_entry(name: str) -> str:
-    aes_key = struct.pack("<HIIH", 1, 0, 0, 16) + os.urandom(16)
-    caps = "".join(f'caps {service} = "{cap}"\n' for service, cap in CAPS[name].items())
-    return f"[{name}]\nkey = {base64.b64encode(aes_key).decode()}\n{caps}"
 
 
 def _run(command: Sequence[str]) -> str:

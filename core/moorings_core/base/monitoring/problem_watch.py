@@ -16,7 +16,7 @@ Probe = Callable[[], Awaitable[str]]
 """Returns the problem, which is empty if there is none. It limits its own duration"""
 
 
-async def watch(component: str, probe: Probe, seconds: float) -> None:
+async def watch(component: str, probe: Probe, seconds: float, recheck_seconds: float | None = None) -> None:
     """Probe at an interval until cancelled, and more often while there is a problem."""
     topic = object()  # several watches may have one component
     warn = RepeatFilter(log.warning)
@@ -28,7 +28,7 @@ async def watch(component: str, probe: Probe, seconds: float) -> None:
                 if time.monotonic() >= end_of_grace:
                     warn("probe failed", component=component, error=problem)
                     problems.report(component, problem, topic)
-                await asyncio.sleep(RECHECK_SECONDS)
+                await asyncio.sleep(recheck_seconds or RECHECK_SECONDS)
             problems.clear(component, topic)
     finally:
         problems.clear(component, topic)

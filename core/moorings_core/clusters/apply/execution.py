@@ -131,6 +131,7 @@ class Execution:
     async def _restart_all(self) -> str | None:
         if not self._options.restart:
             return "left for a later apply"
+        await self._site.await_storage("nothing was restarted")
         say("restarts:")
         unsettled = await self._restarts.take_over()
         processes = await self._restarts.check(self._differences.text)

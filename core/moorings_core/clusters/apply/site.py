@@ -92,6 +92,9 @@ class Site:
         """Return the site's last steps."""
         return []
 
+    async def await_storage(self, outcome: str) -> None:
+        """Wait until storage that the site runs is healthy. outcome: begins the error. Raises MooringsError."""
+
     async def restart_by_signal(self, process: Process, timeout: float) -> bool:
         """Restart a process of an earlier release, which knows no requests; return whether that is possible here."""
         return False

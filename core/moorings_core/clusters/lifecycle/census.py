@@ -73,7 +73,11 @@ class Census:
     @property
     def absent(self) -> set[str]:
         """The names of the file's nodes that can't be reached. Those that only their hosts tell are known once the API answers."""
-        return {name for target, _ in self.unreachable if (name := self._name_in_inventory(target) or target.name)}
+        return {name for target, _ in self.unreachable if (name := self.name_of(target))}
+
+    def name_of(self, target: Target) -> str:
+        """Return the name of a host that can't be reached, or "" if that is not known."""
+        return self._name_in_inventory(target) or target.name
 
     @property
     def leaving(self) -> list[str]:

@@ -22,6 +22,9 @@ from .api_access import ApiAccess
 from .backup_bucket import BackupBucket
 from .backup_repository import connect_schedule
 from .census import Census
+from .ceph.census import CephCensus
+from .ceph.growth import CephGrowth
+from .ceph.redundancy import await_redundancy
 from .cluster_text import completed
 from .errors import Refused, StepFailed, listing
 from .host_checks import packages_for
@@ -48,10 +51,13 @@ class Growth(Census):
         schedule = session.config.server.cluster_backups
         self._restic = ResticFiles(session.file.restic_files, session.directory, on_servers=bool(schedule.to) or schedule.server_identity)
         self.bucket = BackupBucket(session.config, session.cloud.buckets if session.cloud else None)
+        self.ceph = CephCensus(session, self)
+        self._ceph_growth = CephGrowth(self.ceph)
 
     async def inspect(self) -> None:
         """Read the cloud, the hosts and the cluster, and run the preflight. Raises MooringsError."""
         await super().inspect()
+        await self.ceph.inspect()
         has_served = any("server" in host.facts.finished for host in self.servers.holders)
         await self.bucket.inspect(self.client, is_new=self._is_restore or not has_served)
         leaving = sorted({*by_name(self.servers.retiring), *self.servers.lost} - set(self._new_servers))
@@ -110,6 +116,7 @@ class Growth(Census):
                 changed.append(host)
         if changed and self.client:
             steps += map(partial(self._update_step, await self.placement()), changed)
+        steps += await self._ceph_growth.plan(None if self._is_restore else self.client)
         return [*steps, *(PlanStep(f"host {host.name}", "copy restic", Method.CREATE) for host in self._restic.lacking(self.hosts))]
 
     async def placement(self) -> Placement:
@@ -163,14 +170,16 @@ class Growth(Census):
         await self._set_aside(self.servers.stale)
         await host_setup.prepare(session.config, self.hosts, session.uid, self._bundles, self.servers)
         await self._restic.copy(self.hosts)
+        await self._ceph_growth.run()
         change = ServerChange(session, self.servers)
         had_api = self.client is not None
         self.api, self.client = await change.extend(self._completed(settings), self._seed)
         await self.api.learn_servers(session.config, servers_of(self.hosts))
         await self.write_kubeconfig(has_settings=not had_api)
+        await self._ceph_growth.connect(self.client)
         await server_health.uncordon(self.client)
         nodes = NodeInstaller(self.client, session.config, self.hosts, options.timeout, is_restore=self._is_restore)
-        await nodes.run(options.waivers)
+        await nodes.run(options.waivers, self.await_ceph)
         if self.servers.retiring:
             await nodes.redirect_others(self.outsiders)
         await change.retire(self.client, self.hosts)
@@ -183,6 +192,10 @@ class Growth(Census):
         if len({(host.facts.platform, host.facts.current) for host in self.hosts}) > len({host.facts.platform for host in self.hosts}):
             say(f"warning: the hosts run different releases; `moorings cluster upgrade -f {session.file.path}` brings all to this one")
         return self.api, self.client
+
+    async def await_ceph(self, outcome: str) -> None:
+        """Wait until the cluster's own Ceph, if it has one, could lose a host. outcome: begins the error. Raises StepFailed."""
+        await await_redundancy(self._session, self.ceph.slots, outcome)
 
     async def _set_aside(self, hosts: Sequence[Host]) -> None:
         await for_all("stopping former servers", by_name(hosts), server_data.set_aside)
@@ -219,4 +232,4 @@ class Growth(Census):
     def _completed(self, settings: ClusterSettings) -> str:
         session = self._session
         addresses = [host.server_address(session.config) for host in servers_of(self.hosts)]
-        return completed(session.file, addresses, settings, self.bucket.url)
+        return self.ceph.completed(completed(session.file, addresses, settings, self.bucket.url))

@@ -16,7 +16,7 @@ from moorings_core.ports.proxy import HEALTH_PORT
 from .cluster_text import ETCD_CLIENT_PORT, ETCD_PEER_PORT
 from .host_facts import DNS_PORT
 from .hosts import Host
-from .packages import host_needs, missing_packages
+from .packages import CEPH_ROLE, host_needs, missing_packages
 
 AREA = "hosts"
 CLOCK_WARNING_SECONDS = 5
@@ -80,7 +80,8 @@ def packages_for(config: ClusterConfig, host: Host) -> list[str]:
     """Return the packages that will be installed."""
     facts = host.facts
     python = facts.platform.python if facts.platform else ""
-    return missing_packages(config, host.target.roles, facts.programs, python, facts.unfinished_packages)
+    roles = (*host.target.roles, CEPH_ROLE) if host.target.ceph_disks else host.target.roles
+    return missing_packages(config, roles, facts.programs, python, facts.unfinished_packages)
 
 
 def _unmet_needs(config: ClusterConfig, host: Host) -> Iterator[Finding]:

@@ -6,9 +6,10 @@ from functools import partial
 from moorings_core.base.terminal.plans import Method, PlanStep
 from moorings_core.base.terminal.progress import say
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.losses import Loss, LossKind, ObjectName
+from moorings_core.ports.losses import Loss, LossKind, ObjectName, enumeration
 
 from . import host_setup, kept_data
+from .ceph import deletion as ceph_deletion
 from .errors import Refused, StepFailed, listing
 from .hosts import Host, Target, by_name, servers_of
 from .inventory import read_inventory
@@ -32,6 +33,8 @@ class HostDeletion:
         """What the hosts that are not in the file were, by address"""
         self._members: list[Host] = []
         self._kept: list[KeptData] = []
+        self._ceph: list[Host] = []
+        """Those with a part of the cluster's own Ceph"""
 
     @property
     def has_cluster(self) -> bool:
@@ -45,6 +48,7 @@ class HostDeletion:
         for data in self._doomed():
             loss = Loss(LossKind.DATA, "the data in", [ObjectName("File", "", place) for place in data.places])
             steps.append(PlanStep(f"host {data.host.name}", "data that an earlier deletion has kept", Method.DELETE, losses=[loss]))
+        steps += self._ceph_steps()
         if steps and (unreachable := self._unreachable()):
             steps.append(PlanStep("other hosts", "can't be reached", Method.LATER, notes=unreachable))
         return steps
@@ -59,9 +63,13 @@ class HostDeletion:
             self._session.files.remove()
         await for_all("uninstalling servers", by_name(servers_of(listed)), uninstall)
         await for_all("uninstalling nodes", by_name(host for host in listed if not host.is_server), uninstall)
+        remove_ceph = partial(ceph_deletion.remove, delete_data=self._delete_data)
+        await for_all("stopping Ceph", by_name(self._ceph), remove_ceph)  # last, because the nodes need it to unmount its volumes
+        self._ceph = [host for host in self._ceph if host.facts.has_ceph_daemons and not self._delete_data]
         await for_all("deleting kept data", {data.host.target.address: data for data in self._doomed()}, KeptData.delete)
         await self._find_kept([*self._members, *(data.host for data in self._kept)])
         unfinished = [*(target for target, _ in self._unlisted.unreachable), *(data.host.target for data in self._kept)]
+        unfinished += [host.target for host in self._ceph]
         await self._remember([target.address for target in unfinished if target.address in self._expected])
 
     def outcome(self) -> str:
@@ -78,8 +86,11 @@ class HostDeletion:
             )
         if problems:
             raise StepFailed("\n".join(problems))
-        if self._kept:
+        if self._kept or self._ceph:
             places = [f"{data.host.target.title}: {', '.join(data.places)}" for data in self._kept]
+            places += [
+                f"{host.target.title}: Ceph's disks and /var/lib/ceph, which `moorings cluster restore` adopts" for host in self._ceph
+            ]
             return listing(f"no host runs the cluster {self._name}. This data is kept until you add --delete-data", places)
         return f"no host has any part of the cluster {self._name}"
 
@@ -96,7 +107,20 @@ class HostDeletion:
         self._unlisted = await session.survey(targets)
         hosts = [*self._listed.hosts, *self._unlisted.hosts]
         self._members = [host for host in hosts if host.facts.membership and self._is_ours(host, host.facts.membership)]
+        self._ceph = list(filter(self._has_our_ceph, hosts))
         await self._find_kept([host for host in hosts if not _is_installed(host)])
+
+    def _has_our_ceph(self, host: Host) -> bool:
+        """A Ceph that an earlier cluster of this name has left is not deleted together with a later one."""
+        owner = host.facts.ceph_owner
+        return owner is not None and self._is_ours(host, owner) and self._session.uid in ("", owner.uid)
+
+    def _ceph_steps(self) -> list[PlanStep]:
+        names = enumeration([host.name for host in self._ceph if host.facts.has_ceph_daemons])
+        if names and self._delete_data:
+            loss = Loss(LossKind.DATA, "all that is stored in Ceph")
+            return [PlanStep(f"Ceph on {names}", "remove it, and erase its disks", Method.DELETE, losses=[loss])]
+        return [PlanStep(f"Ceph on {names}", "stop it, and keep its data", Method.KEEP)] if names and self._members else []
 
     async def _unlisted_nodes(self) -> list[Membership]:
         """Return the hosts that were taken out of the file without an `apply`."""

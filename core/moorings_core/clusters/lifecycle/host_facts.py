@@ -15,7 +15,7 @@ from moorings_core.kubernetes.store import active_store
 from moorings_core.volumes.volume_backups import COPIED_RESTIC
 
 from .apt import UNFINISHED_PACKAGES
-from .membership import CURRENT, FINISHED, RECORD, RELEASES, Membership
+from .membership import CEPH_RECORD, CURRENT, FINISHED, RECORD, RELEASES, Membership
 from .packages import possible_needs
 from .ssh import Connection, ScriptFailed
 
@@ -77,6 +77,8 @@ test -e {ETCD_DATA}/member/wal && echo etcd
 test -e /etc/moorings/kubeconfig && echo agent
 section store; cat {installation.SERVER_DATA}/{active_store.FILE}
 section membership; cat {RECORD}
+section ceph-owner; cat {CEPH_RECORD}
+section ceph-daemons; ls -d /var/lib/ceph/*/ceph-*
 section releases; cd {RELEASES} && ls -d */complete
 section current; readlink {CURRENT}
 section restic; sha256sum {COPIED_RESTIC}
@@ -131,6 +133,9 @@ class HostFacts:
     """Their programs may be there, but dpkg has not configured them"""
     cgroup_problem: str = ""
     """Why containers can't get cgroups"""
+    ceph_owner: Membership | None = None
+    """The cluster for which moorings has set up Ceph there"""
+    has_ceph_daemons: bool = False
 
     @property
     def stored_cluster(self) -> str:
@@ -188,6 +193,8 @@ def parse(output: str, before: float, after: float) -> HostFacts:
         data=frozenset(lines["data"]),
         store=_store(text["store"]),
         membership=Membership.loads(text["membership"]) if text["membership"] else None,
+        ceph_owner=Membership.loads(text["ceph-owner"], CEPH_RECORD) if text["ceph-owner"] else None,
+        has_ceph_daemons=bool(text["ceph-daemons"]),
         releases=frozenset(line.removesuffix("/complete") for line in lines["releases"]),
         current=text["current"].rpartition("/")[2],
         restic=text["restic"].partition(" ")[0],

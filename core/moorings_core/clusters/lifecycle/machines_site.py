@@ -15,6 +15,7 @@ from moorings_core.ports.losses import Waiver
 from moorings_core.swaps import stored_file
 
 from .account_review import growth_steps
+from .ceph.retirement import CephRetirement
 from .cluster_text import ClusterFile
 from .errors import NotCreated
 from .growth import Growth
@@ -33,6 +34,7 @@ class MachinesSite(Site):
         self._renewal = Renewal(session, session.cloud) if session.cloud else None
         self._changes_servers = False
         self._shrinking: Shrinking | None = None
+        self._retirement: CephRetirement | None = None
 
     @property
     def title(self) -> str:
@@ -86,11 +88,19 @@ class MachinesSite(Site):
         """Return the removals, and the machines that differ from their pool."""
         self._shrinking = Shrinking(self._session, self._growth)
         renewals = await self._renewal.plan(self._growth) if self._renewal else []
-        return [*await self._shrinking.plan(), *renewals]
+        self._retirement = CephRetirement(self._growth.ceph, self._growth.client or client)
+        return [*await self._retirement.plan(stored), *await self._shrinking.plan(), *renewals]
 
     def steps_before(self, changes: Sequence[PlannedChange], timeout: float) -> list[Step]:
-        """Return the removal of nodes."""
-        return [Step("removing nodes", self._shrinking.run)] if self._shrinking and self._shrinking.names else []
+        """Return the removal of Ceph's disks, and then of nodes."""
+        steps = [Step("removing parts of Ceph", self._retirement.run)] if self._retirement and self._retirement.is_due else []
+        if self._shrinking and self._shrinking.names:
+            steps.append(Step("removing nodes", self._shrinking.run))
+        return steps
+
+    async def await_storage(self, outcome: str) -> None:
+        """Wait for the cluster's own Ceph."""
+        await self._growth.await_ceph(outcome)
 
     def steps_after(self, client: Client, changes: Sequence[PlannedChange], timeout: float) -> list[Step]:
         """Return the kubeconfig's new address, and the renewal of machines. That is last, because it may end the client's server."""

@@ -19,6 +19,8 @@ CURRENT = f"{ROOT}/current"
 """Link to the release that the host has been installed or upgraded to"""
 FINISHED = f"{ROOT}/finished"
 """For each role, a hash of the last installation that succeeded"""
+CEPH_RECORD = "/etc/ceph/moorings.json"
+"""A record in the same format that says which cluster the host's Ceph belongs to. It stays as long as Ceph's data"""
 COMMAND = "/usr/local/bin/moorings"
 
 
@@ -61,12 +63,12 @@ class Membership:
         return json.dumps({"format": release.FORMATS["membership"], **asdict(self)}, sort_keys=True)
 
     @classmethod
-    def loads(cls, text: str) -> Membership:
+    def loads(cls, text: str, path: str = RECORD) -> Membership:
         """Raises ValueError, UnknownFormat."""
         try:
             fields = json.loads(text)
-            release.require_format("membership", fields["format"], RECORD)
+            release.require_format("membership", fields["format"], path)
             roster = (fields["servers"], fields.get("logins", {}), fields.get("generation", 0))
             return cls(fields["cluster"], fields["uid"], fields["name"], fields["addresses"], *roster)
         except (ValueError, KeyError, TypeError) as error:
-            raise ValueError(f"{RECORD} is damaged ({error})") from error
+            raise ValueError(f"{path} is damaged ({error})") from error

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import shlex
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 
 from moorings_core.base.addresses import url_host
@@ -85,8 +85,8 @@ class NodeInstaller:
         self._nodes: dict[str, Object] = {}
         self._inventory: dict[str, Entry] = {}
 
-    async def run(self, waivers: Collection[Waiver] = ()) -> None:
-        """Install the agents that are missing or have other settings. Raises MooringsError."""
+    async def run(self, waivers: Collection[Waiver] = (), before_drain: Callable[[str], Awaitable[None]] | None = None) -> None:
+        """Install the agents that are missing or have other settings. before_drain: gets the outcome if it fails. Raises MooringsError."""
         self._nodes = await read_nodes(self._client)
         self._inventory = await read_inventory(self._client)
         if not self._is_restore:
@@ -101,6 +101,8 @@ class NodeInstaller:
         await prepare_successors(self._client, relabelled, self._seconds)
         await for_all("updating nodes", by_name(host for host in undrained if host.name in relabelled), self._converge)
         for host in filter(self._evicting_taints, pending):  # last, because the other nodes may have to take their pods
+            if before_drain:
+                await before_drain(f"{host.name} was not tainted")
             say(f"draining {host.name} for its new taints")
             async with drained_for_taints(self._client, host.name, self._evicting_taints(host), self._seconds, say, waivers):
                 await for_all("tainting nodes", by_name([host]), self._converge)

@@ -3,6 +3,7 @@
 import shlex
 from collections.abc import Collection
 
+from moorings_core.config import own_ceph
 from moorings_core.config.needs import all_needs, needs_of
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.machines import NODE, SERVER
@@ -21,10 +22,21 @@ BASE = (
 """What hosts need with any backends"""
 ETCD_MEMBER = Need("etcd", ["etcd"], ["etcd-server"], roles=(SERVER,), service="etcd")
 
+CEPH_ROLE = "ceph"
+"""What a host with `cephDisks` has beside the roles of the file"""
+CEPH = (
+    Need("ceph-mon", ["ceph-mon"], ["ceph-mon"], roles=(CEPH_ROLE,)),
+    Need("ceph-mgr", ["ceph-mgr"], ["ceph-mgr"], roles=(CEPH_ROLE,)),
+    Need("ceph-mds", ["ceph-mds"], ["ceph-mds"], roles=(CEPH_ROLE,)),
+    Need("ceph-osd", ["ceph-osd", "ceph-bluestore-tool"], ["ceph-osd"], roles=(CEPH_ROLE,)),
+    Need("ceph-fuse", ["ceph-fuse"], ["ceph-fuse"], roles=(CEPH_ROLE,)),
+    Need("ceph-common", ["ceph", "rbd"], ["ceph-common"], roles=(CEPH_ROLE, SERVER)),
+)
+
 
 def possible_needs() -> list[Need]:
     """Return all that a host may need with the backends that are installed here."""
-    return [*BASE, ETCD_MEMBER, *(declared.need for declared in all_needs())]
+    return [*BASE, ETCD_MEMBER, *CEPH, *(declared.need for declared in all_needs())]
 
 
 def host_needs(config: ClusterConfig, roles: Collection[str]) -> list[Need]:
@@ -32,6 +44,8 @@ def host_needs(config: ClusterConfig, roles: Collection[str]) -> list[Need]:
     needs = [*BASE, *needs_of(config)]
     if has_own_etcd(config):
         needs.append(ETCD_MEMBER)
+    if own_ceph.has_disks(config):
+        needs += CEPH
     return [need for need in needs if any(role in roles for role in need.roles)]
 
 

@@ -25,6 +25,7 @@ from moorings_core.ports.losses import Loss, LossKind, Waiver, enumeration
 from moorings_core.ports.objects import annotation_of, name_of
 
 from . import apt, host_reboot, server_health
+from .ceph import redundancy
 from .cloud_access import CloudAccess
 from .cluster_text import ClusterFile, has_own_etcd
 from .errors import Refused, StepFailed
@@ -133,6 +134,8 @@ class _Reboots:
         refusals = [f"you have cordoned it, so the pods that wait for it could not return: {advice}"] if waiting and stays_cordoned else []
         if servers_of(self._hosts.values()) == [host]:
             losses.append(Loss(LossKind.FUNCTION, "the API, while the only server reboots"))
+        if redundancy.has_daemons(host):
+            losses.append(redundancy.WHILE_AWAY)
         return PlanStep(
             subject,
             f"{change} if it needs to" if request.updates and request.if_needed else change,
@@ -164,6 +167,10 @@ class _Reboots:
         for server in servers_of(self._hosts.values()):
             if server is not host:
                 await self._await_server(server, outcome)
+        await self._await_ceph(outcome)
+
+    async def _await_ceph(self, outcome: str) -> None:
+        await redundancy.await_redundancy(self._session, self._hosts.values(), outcome)
 
     async def _await_server(self, server: Host, outcome: str) -> None:
         """A server's API also works through the other members of etcd, so its own is asked."""
@@ -182,8 +189,9 @@ class _Reboots:
                 placement = await drain.read_placement(self._client)
                 Plan(host.name, [self._step(host, placement)]).require_possible(f"{host.name} was not rebooted")
                 await self._drain(host.name)
+            await self._await_ceph(f"{host.name} was not rebooted")  # an update or a drain can take long
             await host_reboot.request(host)
-        except (drain.DrainRefused, ScriptFailed):
+        except (drain.DrainRefused, ScriptFailed, StepFailed):
             await server_health.uncordon(self._client)
             raise
         with step(f"{host.name}: rebooting"):
@@ -206,6 +214,7 @@ class _Reboots:
         if host.is_node:
             await host_reboot.await_node(self._client, host, self._options.timeout)
         await server_health.uncordon(self._client)
+        await self._await_ceph(f"{host.name} is not well")
         await verify(self._client, self._options, f"the check of {host.name} failed", QUICK_CHECKS, host.name if host.is_node else "")
         health = self._health()
         await health.resume()

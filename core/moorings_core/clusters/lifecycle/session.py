@@ -108,13 +108,17 @@ class Session:
         """Run the preflight, and print its warnings. Raises Refused with all errors."""
         findings = preflight(self.config, hosts, self.uid)
         for warning in WARNINGS.lines([finding for finding in findings if not finding.is_error]):
-            if warning not in self._warnings:
-                self._warnings.add(warning)
-                say(warning)
+            self.warn(warning)
         errors = [f"{target.title}: {reason}" for target, reason in unreachable]
         errors += [finding.text for finding in findings if finding.is_error]
         if errors:
             raise Refused(listing("the preflight failed, and no host was changed", errors))
+
+    def warn(self, warning: str) -> None:
+        """Print a line, unless this command has printed it before."""
+        if warning not in self._warnings:
+            self._warnings.add(warning)
+            say(warning)
 
     async def open_api(self, server: Host, seconds: float | None = None) -> tuple[ApiAccess, HttpClient]:
         """Return the way to the API, and a client that lasts as long as the session. Raises MooringsError."""
@@ -147,4 +151,4 @@ async def open_session(file: ClusterFile, options: Options, uid: str = "", *, is
 
 
 def _target(host: HostConfig) -> Target:
-    return Target(host.address, host.name, host.roles, host.node_ip, host.labels, host.taints)
+    return Target(host.address, host.name, host.roles, host.node_ip, host.labels, host.taints, ceph_disks=host.ceph_disks)

@@ -104,6 +104,8 @@ class Shrinking:
         host = self._hosts.get(name)
         has_agent = "agent" in host.facts.active if host else cloud is not None and name in cloud.machines
         is_running = has_agent and self._is_running(name)
+        if is_running:
+            await self._growth.await_ceph(f"{name} was not drained")
         say(f"draining {name}")
         await drain.drain(self._client, name, options.timeout, running=is_running, force=False, report=say, waivers=options.waivers)
 

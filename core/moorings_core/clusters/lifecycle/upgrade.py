@@ -17,6 +17,7 @@ from moorings_core.client.http import HttpClient
 from moorings_core.client.rollout_health import RolloutHealth
 from moorings_core.config import installation
 
+from .ceph.redundancy import await_redundancy
 from .cloud_access import CloudAccess
 from .cluster_text import ClusterFile
 from .errors import NotCreated, Refused, StepFailed, listing
@@ -104,6 +105,7 @@ class _Rollout:
         release = self._bundles.of(host).release
         seconds = self._session.options.timeout
         if not _is_unsettled(host):  # the API may be down with an unsettled server
+            await await_redundancy(self._session, self._hosts, f"{host.name} was not upgraded")
             await self._ensure_baseline()
         for role in ROLES:
             if role in host.facts.units:

@@ -122,7 +122,7 @@ class Restore:
         if growth.client is None and self._identity.original_url and not self._identity.is_copy:
             refusal = "the file has some of its machines: stop the original, or give a copy its own"
             steps.append(PlanStep("original cluster", f"still answers at {self._identity.original_url}", Method.KEEP, refusals=[refusal]))
-        result = await self._rewrite(await Archive.open(self._source.store), session.file.text)
+        result = await self._rewrite(await Archive.open(self._source.store), growth.ceph.completed(session.file.text))
         return [*steps, *await growth.plan(), *result.steps, *claim_steps(result.waiting, self._source)]
 
     def _former_stores(self) -> list[PlanStep]:

@@ -38,6 +38,7 @@ from moorings_core.config import ConfigError, audit_policy, load_text, named_pat
 from moorings_core.config.addons import on_nodes, run_addon
 from moorings_core.config.backends import create
 from moorings_core.config.validation import validate
+from moorings_core.health.ceph_watch import watch_own_ceph
 from moorings_core.health.exporter import HealthExporter
 from moorings_core.health.survey import ServerFacts
 from moorings_core.kernel import core_dumps, malloc_trim, open_file_limit
@@ -227,6 +228,7 @@ async def serve(
         background |= _cluster_backups(server, config, text, paths, advertise, election)
     if config.server.address:
         background["shared address"] = partial(share_address, config.server.address, advertise, bind, server.health.is_ready)
+    background["ceph health"] = watch_own_ceph
     background["health"] = _export_health(server, advertise, certificates, schedule)
     restart_due = asyncio.Event()
     if settings is not None:
