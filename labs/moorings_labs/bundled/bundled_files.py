@@ -12,4 +12,10 @@ def place(kind: str) -> Path:
     return HERE / kind if (HERE / kind).is_dir() else HERE.parent / kind
 
 
+def monitoring_files() -> Path:
+    """Return the directory of the files for Prometheus and Grafana. In the repository it is in the chart, since Helm reads only that."""
+    installed = HERE / "examples/monitoring"
+    return installed if installed.is_dir() else HERE.parents[1] / "deploy/chart/monitoring"
+
+
 __getattr__ = names_moved_to("moorings_core.cli.cluster_file_argument")

@@ -9,13 +9,14 @@ from pathlib import Path
 from moorings_core.base.suggestions import nearest
 from moorings_core.ports.errors import MooringsError
 
-from .bundled_files import place
+from .bundled_files import monitoring_files, place
 from .cluster_files import FILE_NAME
 
 KINDS = {"examples": "example", "topologies": "topology"}
 SUMMARIES = {
     "hello": "the demo's Deployment, Service, Job and volume (kubectl apply -f)",
     "hello-10000": "10,000 replicas for the topology thousands (kubectl apply -f)",
+    "monitoring": "a configuration and alerts for Prometheus, and a dashboard for Grafana",
     "shop": "a load balancer, volumes and a network policy (kubectl apply -f)",
     "trace": "a day of jobs and machines (moorings simulate)",
     "demo": "one server and three nodes (moorings up -f)",
@@ -48,8 +49,15 @@ class Example:
 
 def catalog() -> list[Example]:
     """Return the examples, then the topologies."""
-    paths = [(kind, path) for folder, kind in KINDS.items() for path in sorted(place(folder).glob("[!._]*"))]
+    paths = [(kind, path) for folder, kind in KINDS.items() for path in _entries(folder)]
     return [Example(path.stem, kind, SUMMARIES.get(path.stem) or _first_comment(path / FILE_NAME), path) for kind, path in paths]
+
+
+def _entries(folder: str) -> list[Path]:
+    paths = set(place(folder).glob("[!._]*"))
+    if folder == "examples" and monitoring_files().is_dir():
+        paths.add(monitoring_files())
+    return sorted(paths, key=lambda path: path.name)
 
 
 def _first_comment(file: Path) -> str:

@@ -88,7 +88,10 @@ def user(bare_wheel, home):
 
 def test_the_wheel_has_all_examples_and_topologies(user):
     names = {path.stem for folder in ("examples", "topologies") for path in (ROOT / "labs" / folder).iterdir()}
-    assert set(user.run("moorings", "examples", "-o", "name").stdout.split()) == names
+    assert set(user.run("moorings", "examples", "-o", "name").stdout.split()) == {*names, "monitoring"}
+    user.run("moorings", "examples", "monitoring")
+    for file in (ROOT / "deploy/chart/monitoring").iterdir():
+        assert (user.home / "monitoring" / file.name).read_text() == file.read_text()
     assert user.run("moorings", "examples", "shop").stdout == "shop\n"
     assert (user.home / "shop/shop.yaml").read_text() == (ROOT / "labs/examples/shop/shop.yaml").read_text()
     for cluster_file in ROOT.glob("labs/examples/*/cluster.yaml"):

@@ -12,7 +12,7 @@ def test_every_example_has_a_summary_and_a_name_of_its_own():
     assert [example.name for example in catalog() if not example.summary] == []
 
 
-@pytest.mark.parametrize(("name", "file"), [("demo", "demo.yaml"), ("hello", "hello/hello.yaml")])
+@pytest.mark.parametrize(("name", "file"), [("demo", "demo.yaml"), ("hello", "hello/hello.yaml"), ("monitoring", "monitoring/alerts.yaml")])
 def test_a_second_copy_keeps_the_users_edits(tmp_path, name, file):
     target = copy(name, tmp_path / "new")
     (tmp_path / "new" / file).write_text("edited")
