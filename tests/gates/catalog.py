@@ -174,6 +174,7 @@ RELEASE = (
     # CI may leave out install/all for lack of time, and a release needs the result on record.
     Suite("installation", "packages", INSTALLATION, minutes=65),
     Suite("upgrades", "lab", command="python -m tests.upgrades", minutes=45, setup="quick"),
+    Suite("upgrades", "examples", "upgrades/test_released_examples.py", minutes=45, uses_proxy=True),
     Suite("faults", "matrix", command=FAULTS, parts=10),
     Suite("harms", "plans", command=HARMS, parts=HARM_SAMPLES),
     Suite("explore", "proof", command="python -m tests.explore_proof --jobs 2", minutes=240),
