@@ -1,4 +1,4 @@
-"""Creates and GETs with a service account's token, against kube-apiserver with etcd, or with --release against release 700cb9c1.
+"""Creates and GETs with a service account's token, against kube-apiserver with etcd, or with --release against release 0.3.0.
 
 Both servers are up throughout and take turns. moorings runs its controllers and scheduler too, as it does by default.
 The account has a Role, so each request passes token authentication, RBAC, and priority and fairness.
@@ -65,7 +65,7 @@ def main() -> None:
         if given.release:
             python = release.python(release.THIRD)
             with moorings(Path(folder, "theirs"), lab=PROFILE, python=python) as theirs:
-                _measure(ours, theirs, f"release {release.THIRD}", gets_budget=">= 0.9 x", creates_budget=">= 0.9 x")
+                _measure(ours, theirs, release.label(release.THIRD), gets_budget=">= 0.9 x", creates_budget=">= 0.9 x")
         else:
             with upstream(Path(folder, "theirs"), api_only=True) as theirs:
                 _measure(ours, theirs, "kube-apiserver with etcd", gets_budget=">= 3 x", creates_budget=">= 2 x")

@@ -1,4 +1,4 @@
-"""`moorings up` of the default lab against release 700cb9c1, and of the example two-racks against that: medians of alternating runs.
+"""`moorings up` of the default lab against release 0.3.0, and of the example two-racks against that: medians of alternating runs.
 
 `python -m tests.bench.bench_lab_start [ROUNDS]`. CPU time is that of the command and of the lab's cgroup; other load changes it little.
 `up` returns when the routers have converged, and for two-racks also waits for the workloads of its manifests.

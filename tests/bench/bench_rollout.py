@@ -1,4 +1,4 @@
-"""From `kubectl apply` until all replicas are Ready: on simulated nodes or on kwok's, against release 700cb9c1.
+"""From `kubectl apply` until all replicas are Ready: on simulated nodes or on kwok's, against release 0.3.0.
 
 kwok writes over HTTPS, as real agents do. Every round starts a new server and registers the nodes before the clock starts.
 """
@@ -23,7 +23,7 @@ from .bench_replicas import control_plane, kwok_node
 from .replica_load import User
 from .rounds import alternate, compare
 
-PEER = f"release {release.THIRD}"
+PEER = release.label(release.THIRD)
 LIMIT_SECONDS = 1800
 
 

@@ -35,30 +35,28 @@ class Benchmark:
 
 
 SWAPS = (
-    Headline("Network or proxy swap: lost requests", "(Network|Proxy) swap.*: lost requests", spans_rounds=True),
-    Headline("Network or proxy swap: longest pause", "(Network|Proxy) swap.*: longest pause", spans_rounds=True),
-    Headline("Storage swap under a single replica: lost requests", "Storage swap.*: lost requests", spans_rounds=True),
-    Headline("Storage swap under a single replica: longest pause", "Storage swap.*: longest pause", spans_rounds=True),
+    Headline("Requests lost in a network swap, worst round", "Network swap, `vxlan` and `routed`: lost requests", shows_highest=True),
+    Headline("Requests lost in a storage swap, worst round", "Storage swap, `image` and `btrfs`: lost requests", shows_highest=True),
 )
 TRAFFIC = (
-    Headline("TCP between pods, on three network backends", "TCP through a Service.*"),
-    Headline("New connections between pods, on the same three", "new connections through a Service.*"),
+    Headline("TCP through a Service, over `vxlan`", "TCP through a Service to another node, `vxlan`"),
+    Headline("New connections on that path", "new connections through a Service to another node, `vxlan`"),
 )
-WRITES = (Headline("Synced writes into `image` and `btrfs` volumes", ".*: synced writes of 4 KiB"),)
-START = (Headline("`moorings up` to an answer across nodes", "`moorings up` to an answer across nodes"),)
-REQUESTS = (Headline("API creates and GETs", "API (GETs|creates)"),)
+GATEWAY = (Headline("HTTPS requests through the gateway", "Gateway, no annotations"),)
+WRITES = (Headline("Synced writes of 4 KiB into an `image` volume", "`image` on XFS: synced writes of 4 KiB"),)
+REQUESTS = (Headline("API reads of a ConfigMap", "API GETs"), Headline("API creates of a ConfigMap", "API creates"))
 
 PUBLISHED = (
     Benchmark("pauses", "swap_pauses", 150, SWAPS),
     Benchmark("transports", "reference vxlan wireguard routed", 75, TRAFFIC, upstream=("kube-proxy",)),
     Benchmark("short-cut", "reference vxlan routed --cpu --short-cut", 50, upstream=("kube-proxy",)),
     Benchmark("storage", "storage", 35, WRITES),
-    Benchmark("lab", "lab", 80, START),
+    Benchmark("lab", "lab", 80),
     Benchmark("api", "api", 60, REQUESTS, upstream=("kube-apiserver", "etcd")),
     Benchmark("api-release", "api --release", 60),
     Benchmark("simulated", "rollout simulated", 240),
     Benchmark("kwok", "rollout kwok --nodes 500 --replicas 1000", 90, upstream=("kwok",)),
-    Benchmark("gateway", "gateway rates", 80),
+    Benchmark("gateway", "gateway rates", 80, GATEWAY),
     Benchmark("policies", "policies", 45),
     Benchmark("flows", "flows", 15),
     Benchmark("egress", "egress_failover", 40),
@@ -75,7 +73,7 @@ def with_figures(page: str, benchmark: Benchmark, comparisons: Sequence[Comparis
     if rounds < PUBLISHED_ROUNDS:
         raise NotPublishable(f"{benchmark.name} has {rounds} rounds, and a published figure needs {PUBLISHED_ROUNDS}")
     names = [comparison.name for comparison in comparisons]
-    if missing := [headline.title for headline in benchmark.headlines if not any(map(headline.covers, names))]:
+    if missing := [headline.title for headline in benchmark.headlines if headline.figure not in names]:
         raise NotPublishable(f"{benchmark.name} has not reported: {', '.join(sorted(missing))}")
     rows = [f"| {' | '.join((comparison.name, *comparison.cells()))} |" for comparison in comparisons]
     note = f"Measured on {day} by `python -m tests.bench {benchmark.name}` in {rounds} rounds. Machine: {machine}"
@@ -84,14 +82,16 @@ def with_figures(page: str, benchmark: Benchmark, comparisons: Sequence[Comparis
 
 def with_headlines(readme: str, page: str) -> str:
     """Return the README with its figures taken from the performance page. Raises NotPublishable."""
-    rows: list[str] = []
+    lines: list[str] = []
     machines: list[str] = []
     for benchmark in (benchmark for benchmark in PUBLISHED if benchmark.headlines):
         block = _split(page, benchmark.name)[1]
-        rows += [headline.row(block) for headline in benchmark.headlines]
+        lines += [headline.line(block) for headline in benchmark.headlines]
         machines += MEASURED.findall(block)
     note = " ".join(["Measured by `make bench`.", *dict.fromkeys(machines)])
-    return _replaced(readme, README_MARK, [*headlines.HEADER, *rows, "", note])
+    rows = [line for line in lines if line.startswith("|")]
+    without_peer = [line for line in lines if line not in rows]
+    return _replaced(readme, README_MARK, [*headlines.HEADER, *rows, "", *without_peer, "", note])
 
 
 def _replaced(text: str, mark: str, lines: Sequence[str]) -> str:

@@ -9,6 +9,7 @@ import subprocess
 from pathlib import Path
 
 from moorings_core.base import file_lock
+from tests.interface.releases import RELEASES
 
 ROOT = Path(__file__).parents[2]
 COMMIT = "94d2a0b"
@@ -47,6 +48,11 @@ def _unpack_and_sync(commit: str, tree: Path) -> None:
 def is_in_history() -> bool:
     """Whether this checkout has the commit: a shallow clone has not."""
     return subprocess.run(["git", "cat-file", "-e", COMMIT], cwd=ROOT, capture_output=True, check=False).returncode == 0
+
+
+def label(commit: str) -> str:
+    """Return how the documentation names a released commit, such as "release 0.3.0"."""
+    return next(f"release {release.version}" for release in RELEASES if release.commit == commit)
 
 
 def python(commit: str) -> str:
