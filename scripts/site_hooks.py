@@ -69,7 +69,7 @@ def on_page_markdown(markdown: str, page: Page, **_: object) -> str:
 
 
 def _sections(index: str) -> list[dict[str, Any]]:
-    """Each heading of the index is a section, with the pages that the first column of its table links to."""
+    """Each heading of the index is a section, with the pages that its list links to."""
     sections: list[dict[str, Any]] = []
     open_sections = [sections]
     for line in index.splitlines():
@@ -78,9 +78,8 @@ def _sections(index: str) -> list[dict[str, Any]]:
             entries: list[dict[str, Any]] = []
             open_sections[-1].append({heading["title"]: entries})
             open_sections.append(entries)
-        elif line.startswith("| ["):
-            first_cell = line.split("|")[1]
-            open_sections[-1].extend(_entry(link["path"]) for link in LINK.finditer(first_cell) if not link["path"].startswith("../"))
+        elif line.startswith("- ["):
+            open_sections[-1].extend(_entry(link["path"]) for link in LINK.finditer(line) if not link["path"].startswith("../"))
     return sections
 
 
