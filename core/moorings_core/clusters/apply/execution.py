@@ -47,7 +47,8 @@ OWN = (*OF_SERVERS, *OF_AGENTS)
 async def apply(site: Site, options: ApplyOptions, review: Review) -> None:
     """Make a cluster what its site's file says. Raises MooringsError."""
     is_partial = bool(site.preparation) or not site.has_api
-    plan, differences = await propose(site, options, checked=options.dry_run or not is_partial)
+    is_checked = not is_partial or (options.dry_run and not site.lacks_packages)
+    plan, differences = await propose(site, options, checked=is_checked)
     if not replace(review, dry_run=options.dry_run).accepts(plan):
         return
     if await site.open_access():
@@ -131,7 +132,7 @@ class Execution:
     async def _restart_all(self) -> str | None:
         if not self._options.restart:
             return "left for a later apply"
-        await self._site.await_storage("nothing was restarted")
+        await self._site.await_storage("nothing was restarted", self._options.timeout)
         say("restarts:")
         unsettled = await self._restarts.take_over()
         processes = await self._restarts.check(self._differences.text)

@@ -45,6 +45,8 @@ class Site:
     """How long Services keep the addresses of the previous cloud"""
     has_api = True
     """False while `prepare` has yet to start the server"""
+    lacks_packages = False
+    """True while `prepare` has yet to install some, without which hosts would refuse the new backends in a dry run"""
     preparation: Sequence[PlanStep] = ()
     """What `prepare` adds. The servers and nodes check the rest of the plan afterwards, since they may need that"""
 
@@ -92,7 +94,7 @@ class Site:
         """Return the site's last steps."""
         return []
 
-    async def await_storage(self, outcome: str) -> None:
+    async def await_storage(self, outcome: str, seconds: float) -> None:
         """Wait until storage that the site runs is healthy. outcome: begins the error. Raises MooringsError."""
 
     async def restart_by_signal(self, process: Process, timeout: float) -> bool:

@@ -15,10 +15,12 @@ from moorings_core.ports.losses import Waiver
 from moorings_core.swaps import stored_file
 
 from .account_review import growth_steps
+from .ceph.redundancy import await_redundancy
 from .ceph.retirement import CephRetirement
 from .cluster_text import ClusterFile
 from .errors import NotCreated
 from .growth import Growth
+from .host_checks import packages_for
 from .renewal import Renewal
 from .session import Options, Session, open_session
 from .shrinking import Shrinking
@@ -53,6 +55,7 @@ class MachinesSite(Site):
         if session.cloud and not self._growth.access.is_missing:
             self.preparation = [*self.preparation, *await in_thread(partial(growth_steps, session.cloud))]
         self._changes_servers = self._growth.changes_servers
+        self.lacks_packages = any(host.is_installed and packages_for(session.config, host) for host in self._growth.hosts)
         self.has_api = self._growth.api is not None
         if self._growth.api:
             self.kubeconfig = self._growth.api.kubeconfig
@@ -98,9 +101,9 @@ class MachinesSite(Site):
             steps.append(Step("removing nodes", self._shrinking.run))
         return steps
 
-    async def await_storage(self, outcome: str) -> None:
+    async def await_storage(self, outcome: str, seconds: float) -> None:
         """Wait for the cluster's own Ceph."""
-        await self._growth.await_ceph(outcome)
+        await await_redundancy(self._session, self._growth.ceph.slots, outcome, seconds)
 
     def steps_after(self, client: Client, changes: Sequence[PlannedChange], timeout: float) -> list[Step]:
         """Return the kubeconfig's new address, and the renewal of machines. That is last, because it may end the client's server."""

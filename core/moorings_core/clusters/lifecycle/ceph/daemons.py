@@ -54,10 +54,10 @@ def first_monitor_script(host: Host) -> str:
 
 
 def monitor_script(name: str) -> str:
-    """Return the script for a monitor that joins the quorum. Data of an earlier monitor on the host is outdated."""
+    """Return the script for a monitor that joins the quorum. What the host has of an earlier one and its helpers is outdated."""
     monitor = monitor_of(name)
     return f"""\
-{removal_script([monitor])}{BEGIN}\
+{removal_script([monitor, *helpers_of(name)])}{BEGIN}\
 {CEPH} auth get mon. -o {DRAFT}/keyring
 {CEPH} mon getmap -o {DRAFT}/monmap
 {_format_monitor(monitor)} --monmap {DRAFT}/monmap

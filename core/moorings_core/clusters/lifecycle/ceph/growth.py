@@ -209,6 +209,7 @@ class CephGrowth:
         for name in self._state.monitors.keys() - self._state.quorum:
             if name in joining or name not in wanted:
                 await ceph.admin.ceph("mon", "remove", name)
+                await ceph.admin.run(*(("ceph", "auth", "rm", str(helper)) for helper in daemons.helpers_of(name)))
         for name in joining:
             with step(f"{name}: Ceph's monitor"):
                 await self._change(hosts[name], daemons.monitor_script(name))

@@ -25,12 +25,15 @@ def has_daemons(host: Host) -> bool:
     return bool(facts.has_ceph_daemons and facts.ceph_owner and facts.membership and facts.ceph_owner.uid == facts.membership.uid)
 
 
-async def await_redundancy(session: Session, hosts: Iterable[Host], outcome: str) -> None:
-    """Return at once if the hosts have no Ceph, or health is not checked. outcome: begins the error. Raises StepFailed."""
+async def await_redundancy(session: Session, hosts: Iterable[Host], outcome: str, seconds: float | None = None) -> None:
+    """Return at once if the hosts have no Ceph, or health is not checked. Raises StepFailed.
+
+    outcome: begins the error. seconds: the limit without progress, by default the session's.
+    """
     host = next(filter(has_daemons, hosts), None)
     if host and Waiver.SKIP_HEALTH_CHECK not in session.options.waivers:
         admin = Admin(host)
-        await admin.wait(partial(read_shortfall, admin), session.options.timeout, outcome)
+        await admin.wait(partial(read_shortfall, admin), seconds or session.options.timeout, outcome)
 
 
 async def read_shortfall(admin: Admin) -> Delay | None:

@@ -61,6 +61,8 @@ class Demand:
 
     async def provide(self, admin: Admin, state: ClusterState, seconds: float) -> Keys:
         """Make it in Ceph. Raises MooringsError."""
+        [listing] = await admin.query("auth ls")
+        present = {user["entity"]: user.get("caps") for user in listing["auth_dump"]}
         keys = {}
         if self.pools:
             for pool in sorted(self.pools - state.rbd_pools):
@@ -68,8 +70,11 @@ class Demand:
             # A pool that has left the file may still have volumes.
             keys[own_ceph.RBD] = await _user(admin, recipes.RBD_USER, recipes.rbd_caps(self.pools | state.rbd_pools))
         if self.filesystem:
-            await self._provide_filesystem(admin, state, seconds)
-            keys[own_ceph.CEPHFS] = await _user(admin, recipes.CEPHFS_USER, recipes.cephfs_caps(self.filesystem, self.directory))
+            caps = recipes.cephfs_caps(self.filesystem, self.directory)
+            # The caps are set last. With them nothing is mounted, so a disk can be added to a Ceph that is full.
+            if self.filesystem not in state.filesystems or present.get(f"client.{recipes.CEPHFS_USER}") != caps:
+                await self._provide_filesystem(admin, state, seconds)
+            keys[own_ceph.CEPHFS] = await _user(admin, recipes.CEPHFS_USER, caps)
         return keys
 
     async def write_secrets(self, client: Client, keys: Keys) -> None:
