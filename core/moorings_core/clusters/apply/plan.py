@@ -16,6 +16,7 @@ from moorings_core.swaps import swap_planning
 from moorings_core.swaps.choice import Section
 from moorings_core.swaps.starting_point import equal_swap, starting_file
 from moorings_core.swaps.storage.future_claims import is_about_default
+from moorings_core.swaps.storage.namespace_checks import MISSING_SECRET
 
 from .change_plan import ApplyMethod, NotChangeable, PlannedChange, swapped_section
 from .differences import Differences, find_differences, new_default_class
@@ -104,6 +105,8 @@ class _Planner:
             step = replace(step, losses=[loss for loss in step.losses if loss.kind is not LossKind.ROUTE])
         if spares_default:
             step = replace(step, losses=[loss for loss in step.losses if not is_about_default(loss)], waivers=self._options.waivers)
+        if self._site.creates_secrets:
+            step = replace(step, notes=[note for note in step.notes if MISSING_SECRET not in note])
         return replace(step, notes=[*(drift.text for drift in differences.drifts if drift.section == section), *step.notes])
 
     async def _settings(self) -> list[PlanStep]:

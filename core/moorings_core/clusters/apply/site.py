@@ -47,6 +47,8 @@ class Site:
     """False while `prepare` has yet to start the server"""
     lacks_packages = False
     """True while `prepare` has yet to install some, without which hosts would refuse the new backends in a dry run"""
+    creates_secrets = False
+    """True while `prepare` has yet to write the Secrets of storage classes, which the plan must not ask the user for"""
     preparation: Sequence[PlanStep] = ()
     """What `prepare` adds. The servers and nodes check the rest of the plan afterwards, since they may need that"""
 

@@ -52,7 +52,7 @@ class Growth(Census):
         self._restic = ResticFiles(session.file.restic_files, session.directory, on_servers=bool(schedule.to) or schedule.server_identity)
         self.bucket = BackupBucket(session.config, session.cloud.buckets if session.cloud else None)
         self.ceph = CephCensus(session, self)
-        self._ceph_growth = CephGrowth(self.ceph)
+        self.ceph_growth = CephGrowth(self.ceph)
 
     async def inspect(self) -> None:
         """Read the cloud, the hosts and the cluster, and run the preflight. Raises MooringsError."""
@@ -116,7 +116,7 @@ class Growth(Census):
                 changed.append(host)
         if changed and self.client:
             steps += map(partial(self._update_step, await self.placement()), changed)
-        steps += await self._ceph_growth.plan(None if self._is_restore else self.client)
+        steps += await self.ceph_growth.plan(None if self._is_restore else self.client)
         return [*steps, *(PlanStep(f"host {host.name}", "copy restic", Method.CREATE) for host in self._restic.lacking(self.hosts))]
 
     async def placement(self) -> Placement:
@@ -170,13 +170,13 @@ class Growth(Census):
         await self._set_aside(self.servers.stale)
         await host_setup.prepare(session.config, self.hosts, session.uid, self._bundles, self.servers)
         await self._restic.copy(self.hosts)
-        await self._ceph_growth.run()
+        await self.ceph_growth.run()
         change = ServerChange(session, self.servers)
         had_api = self.client is not None
         self.api, self.client = await change.extend(self._completed(settings), self._seed)
         await self.api.learn_servers(session.config, servers_of(self.hosts))
         await self.write_kubeconfig(has_settings=not had_api)
-        await self._ceph_growth.connect(self.client)
+        await self.ceph_growth.connect(self.client)
         await server_health.uncordon(self.client)
         nodes = NodeInstaller(self.client, session.config, self.hosts, options.timeout, is_restore=self._is_restore)
         await nodes.run(options.waivers, self.await_ceph)

@@ -56,6 +56,7 @@ class MachinesSite(Site):
             self.preparation = [*self.preparation, *await in_thread(partial(growth_steps, session.cloud))]
         self._changes_servers = self._growth.changes_servers
         self.lacks_packages = any(host.is_installed and packages_for(session.config, host) for host in self._growth.hosts)
+        self.creates_secrets = self._growth.ceph_growth.is_due
         self.has_api = self._growth.api is not None
         if self._growth.api:
             self.kubeconfig = self._growth.api.kubeconfig
@@ -84,6 +85,7 @@ class MachinesSite(Site):
         if not self.has_api:  # only the server knows the nodes that have left the file
             await self.inspect()
         self.preparation = ()
+        self.creates_secrets = False
 
     async def plan_machines(
         self, client: Client, stored: ClusterConfig, changes: Sequence[PlannedChange], waivers: Collection[Waiver]

@@ -20,6 +20,7 @@ from .class_objects import find
 from .drift import BoundClaim
 
 CALLS_OF_MOVE = (csi_secrets.PROVISIONER, "controller-publish", "node-stage", "node-publish")
+MISSING_SECRET = "the new volumes need a Secret that is missing"
 MAX_SINGLE_READS = 10
 """More Secrets than this are looked up in one list"""
 Requests = Collection[tuple[str, str | None]]
@@ -84,7 +85,7 @@ async def secret_refusals(client: Client, moving: Sequence[BoundClaim], storage_
     if not missing:
         return []
     advice = missing_secret_advice(min(missing), storage_class) or "create it first"
-    return [f"the new volumes need a Secret that is missing: {some([str(key) for key in missing])}; {advice}"]
+    return [f"{MISSING_SECRET}: {some([str(key) for key in missing])}; {advice}"]
 
 
 def _secrets(storage_class: Object, namespaces: Collection[str]) -> Iterator[Key]:

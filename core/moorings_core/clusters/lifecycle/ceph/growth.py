@@ -43,7 +43,7 @@ class CephGrowth:
         self._seconds = ceph.session.options.timeout
         self._demand = Demand.of(ceph.session.config)
         self._keys: Keys = {}
-        self._is_due = False
+        self.is_due = False
 
     async def plan(self, client: Client | None) -> list[PlanStep]:
         """Return what `run` and `connect` will do. client: None while no server runs. Raises ApiError."""
@@ -64,13 +64,13 @@ class CephGrowth:
         missing += [f"the Secret {key}" for key in self._demand.secrets if key not in secrets]
         if missing:
             steps.append(PlanStep(SUBJECT, f"create {enumeration(missing)}", Method.CREATE))
-        self._is_due = bool(steps)
+        self.is_due = bool(steps)
         return steps
 
     async def run(self) -> None:
         """Follow the plan. Nothing runs without a step, so that other changes work while Ceph is ill. Raises MooringsError."""
         ceph = self._ceph
-        if not self._is_due:
+        if not self.is_due:
             return
         if ceph.state is None:
             await self._revive()
@@ -90,9 +90,9 @@ class CephGrowth:
 
     async def connect(self, client: Client) -> None:
         """Write the Secrets. Raises ApiError."""
-        if self._is_due:
+        if self.is_due:
             await self._demand.write_secrets(client, self._keys)
-            self._is_due = False
+            self.is_due = False
 
     @property
     def _state(self) -> ClusterState:
