@@ -175,6 +175,8 @@ RELEASE = (
     Suite("installation", "packages", INSTALLATION, minutes=65),
     Suite("upgrades", "lab", command="python -m tests.upgrades", minutes=45, setup="quick"),
     Suite("upgrades", "examples", "upgrades/test_released_examples.py", minutes=45, uses_proxy=True),
+    Suite("ceph-on-hosts", "life", "ceph/hosts/test_life.py", minutes=45, setup="ceph"),
+    Suite("ceph-on-hosts", "drill", "ceph/hosts/test_drill.py", minutes=60),
     Suite("faults", "matrix", command=FAULTS, parts=10),
     Suite("harms", "plans", command=HARMS, parts=HARM_SAMPLES),
     Suite("explore", "proof", command="python -m tests.explore_proof --jobs 2", minutes=240),
