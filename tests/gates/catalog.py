@@ -7,6 +7,7 @@ EVERY_CRASH = f"env MOORINGS_EVERY_CRASH={{parts}} MOORINGS_TEST_OFFSET={{part}}
 WITH_LIBVIRT = f"env MOORINGS_TEST_LIBVIRT=1 {PYTEST}"
 WITH_NODE_IMAGE = """sh -c '[ -e build/node-image/image.qcow2 ] || scripts/node-image.sh && exec "$@"' sh"""
 WITH_CLOUD_IMAGE = """sh -c '[ build/cloud-image/image.qcow2 -nt scripts/cloud-image.sh ] || scripts/cloud-image.sh && exec "$@"' sh"""
+WITH_CEPH_HOST_IMAGE = """sh -c 'scripts/ceph-host-image.sh && exec "$@"' sh"""
 SPECS = "python -m tests.conformance --part {part}/{parts}"
 FAULTS = "python -m tests.faults --part {part}/{parts}"
 FAULT_SAMPLES = 17
@@ -200,6 +201,7 @@ RELEASE = (
     # Each of these limits is above the one that the suite gives its virtual machine.
     Suite("vm", "machine", "vm", setup="vm"),
     Suite("vm", "ceph", command="python -m tests.ceph.kernel_clients", minutes=35),
+    Suite("vm", "ceph-host", "vm/ceph", f"{WITH_CEPH_HOST_IMAGE} {PYTEST}", minutes=65, setup="vm image", uses_proxy=True),
     _vm("ipvs", setup="vm"),
     _vm("sctp", setup="vm"),
     *map(_vm, ("node", "install", "eviction", "links", "disks", "wireguard", "rootless")),
