@@ -181,6 +181,7 @@ RELEASE = (
     Suite("explore", "proof", command="python -m tests.explore_proof --jobs 2", minutes=240),
     Suite("explore", "real", command="python -m tests.explore_real", minutes=300),
     *map(_exploration, ("local", "fast", "servers", "ceph")),
+    Suite("explore", "hosts", command="python -m tests.explore_hosts", minutes=75),
     Suite("network-matrix", "triples", NETWORK_MATRIX, f"env MOORINGS_MATRIX_STRENGTH=3 {PYTEST}", minutes=65),
     Suite("crashes", "moves", MOVE_CRASHES, EVERY_CRASH, parts=4, minutes=65, setup="quick"),
     Suite("crashes", "swaps", SWAP_CRASHES, EVERY_CRASH, parts=2, minutes=65),

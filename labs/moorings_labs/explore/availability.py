@@ -43,7 +43,7 @@ def offer_of(stage: Stage, checks: CheckFile, restriction: Restriction, longest:
             f"{inventory.unowned_pods[0]} has no owner, and the profile `fast` deletes it for good after a short partition: "
             "set `lab.profile: default`, or run it in a Deployment"
         )
-    config = stage.lab.config
+    config = stage.config
     if inventory.unowned_pods and longest >= config.timing.eviction_toleration:
         raise BadSearch(f"{inventory.unowned_pods[0]} has no owner, and a fault of {longest:g}s would evict it: run it in a Deployment")
     settings = {Section("network"): config.network.backend, Section("services"): config.services.backend}

@@ -74,7 +74,8 @@ def read(lab: Lab, with_leaders: Collection[str] = ()) -> Inventory:
     """Return the inventory of a healthy lab. Raises LabError, BadSearch."""
     nodes = nodes_of(lab)
     topology = lab.topology
-    devices = (*(device.name for device in topology.of_kind("host", "router")), *topology.racks)
+    bare = lab.platform.machines if lab.platform else ()
+    devices = (*(device.name for device in topology.of_kind("host", "router") if device.name not in bare), *topology.racks)
     workloads = dict(_workloads(lab))
     own = f"{canaries.NAMESPACE}/"
     pods = list(filter(is_expected_to_run, api_objects.list_of(lab, resources.PODS)))
@@ -95,7 +96,7 @@ def read(lab: Lab, with_leaders: Collection[str] = ()) -> Inventory:
         moves_volumes=cluster.has("built-in moves"),
         keeps_pods_ready=cluster.has("ready pods in an outage"),
         nodes=nodes,
-        servers=lab.servers,
+        servers=lab.servers or tuple(node for node in nodes if "server" in cluster.programs(lab.plan(node))),
         with_disks=with_disks,
         with_volumes=tuple(node for node in with_disks if node in stateful),
         devices=devices,
@@ -122,7 +123,8 @@ def application_pods(lab: Lab) -> list[Endpoint]:
 
 def nodes_of(lab: Lab) -> tuple[str, ...]:
     """Return the machines that run pods."""
-    return tuple(node.name for node in lab.config.lab.nodes if "node" in node.roles)
+    cluster = lab.distribution
+    return tuple(node.name for node in lab.config.lab.nodes if cluster.runs_pods(lab.plan(node.name)))
 
 
 def split(target: str) -> tuple[str, str, str]:

@@ -66,6 +66,8 @@ class LabSupply:
 
     def _make(self) -> _Lab:
         name = temporary.new_name()
+        if self._settings.make_lab:
+            return _Lab(Cluster(name), self._settings.make_lab(name))
         with temporary.file_of(self._settings.cluster) as file:
             try:
                 return _Lab(Cluster(name), temporary.make(name, file, f"--failures={self._settings.results / FAILURES}"))

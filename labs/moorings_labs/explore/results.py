@@ -1,10 +1,12 @@
 """What a search was asked to do, and what it has found."""
 
 from collections import Counter
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from itertools import combinations
 from pathlib import Path
+
+from moorings_labs.temporary import Watchdog
 
 from .catalog import Restriction
 from .drawing import Pair, pair_of
@@ -31,6 +33,8 @@ class Settings:
     max_rounds: int | None = None
     durations: Sequence[float] = ()
     keeps_going: bool = False
+    make_lab: Callable[[str], Watchdog] | None = None
+    """creates the lab with a name, in place of `up` with `cluster`. It has to leave a kubeconfig at `Cluster.kubeconfig`"""
 
 
 @dataclass(slots=True)

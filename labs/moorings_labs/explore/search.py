@@ -6,6 +6,7 @@ import os
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
+from pathlib import Path
 
 from moorings_core.base.terminal.plans import counted
 from moorings_labs import temporary
@@ -40,12 +41,8 @@ def validate(settings: Settings) -> CheckFile:
         raise BadSearch("--skip leaves out all that --only names")
     if len(settings.durations) > MAX_DURATIONS or not all(0 < each <= steps.MAX_SECONDS for each in settings.durations):
         raise BadSearch(f"--durations takes up to {MAX_DURATIONS} times above 0 and up to an hour, such as 2s,30s,90s")
-    source = str(settings.cluster) if isinstance(settings.cluster, os.PathLike) else "cluster.yaml"
-    config = lab_lifecycle.check(temporary.text_of(settings.cluster), source)
-    if config.machines.pools or config.machines.hosts:
-        raise BadSearch(f"{source} describes machines, and explore needs a lab: replace `machines` by `lab`")
-    if not any("node" in node.roles for node in config.lab.nodes):
-        raise BadSearch(f"{source} has no node that runs pods: add one to `lab.nodes`")
+    if settings.make_lab is None:
+        _require_lab(settings.cluster)
     try:
         settings.results.mkdir(parents=True, exist_ok=True)
     except OSError as error:
@@ -54,6 +51,15 @@ def validate(settings: Settings) -> CheckFile:
         raise BadSearch(f"the results can't be saved in {settings.results}: choose another directory with --results")
     kubectl_program.require()
     return checks
+
+
+def _require_lab(cluster: Path | str) -> None:
+    source = str(cluster) if isinstance(cluster, os.PathLike) else "cluster.yaml"
+    config = lab_lifecycle.check(temporary.text_of(cluster), source)
+    if config.machines.pools or config.machines.hosts:
+        raise BadSearch(f"{source} describes machines, and explore needs a lab: replace `machines` by `lab`")
+    if not any("node" in node.roles for node in config.lab.nodes):
+        raise BadSearch(f"{source} has no node that runs pods: add one to `lab.nodes`")
 
 
 class Search:

@@ -8,6 +8,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 
 from moorings_core.base import patience
+from moorings_core.ports.cluster import ClusterConfig
 from moorings_labs.cluster import Cluster, CommandFailed
 from moorings_labs.lab import Lab
 from moorings_labs.temporary import MOORINGS
@@ -39,9 +40,12 @@ class Stage:
     numbers: Iterator[int] = field(default_factory=itertools.count)
     checks: CheckFile = field(default_factory=CheckFile)
     caller: Caller = field(init=False)
+    config: ClusterConfig = field(init=False)
+    """the cluster's at the start. On bare hosts it is not the lab's"""
 
     def __post_init__(self) -> None:
         self.caller = Caller(self.cluster, self.lab, self.checks.histories)
+        self.config = self.lab.distribution.settings()
 
     def moorings(self, *words: str) -> str:
         """Run an operation's command, and return its output. Raises CommandFailed, StepRefused once the trial is over, Violation."""

@@ -150,7 +150,7 @@ class Trial:
         require_known("step", [step.kind for step in steps], [*kinds.KINDS, *OPERATIONS, *self._checks.steps])
 
     def _storage_classes(self) -> list[str]:
-        classes = sorted(self.stage.lab.config.storage, key=lambda entry: not entry.default)
+        classes = sorted(self.stage.config.storage, key=lambda entry: not entry.default)
         return [] if "volumes" in self._ignored else [entry.name for entry in classes[: canaries.MAX_WRITERS]]
 
     def _start_canaries(self) -> None:
@@ -168,7 +168,7 @@ class Trial:
         self._recovery = recovery.Recovery(stage)
         yield self._recovery
         optional: dict[str, Callable[[Stage], Judge]] = {"requests": traffic.Requests, "api": writes.Api}
-        if stage.lab.config.network.backend not in ("external", "none"):
+        if stage.config.network.backend not in ("external", "none"):
             optional |= {"policy": traffic.Policy, "encryption": clear_text.ClearText}
         yield from (create(stage) for name, create in optional.items() if name not in self._ignored)
         yield from (writes.Volume(stage, name) for name in self._storage_classes())

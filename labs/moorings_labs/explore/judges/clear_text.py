@@ -37,7 +37,7 @@ class ClearText(Judge):
         if not is_protected or any(step.kind == "swap-network" for step in steps):
             self.stop()
         elif not self._captures:
-            expression = " or ".join([*map(_bound_for, lab.config.network.pod_cidrs), VXLAN])
+            expression = " or ".join([*map(_bound_for, self.stage.config.network.pod_cidrs), VXLAN])
             for switch in lab.topology.of_kind("switch")[:MAX_SWITCHES]:
                 self._captures.append(self.stage.cluster.capture(switch.name, expression, count=MAX_PACKETS))
 

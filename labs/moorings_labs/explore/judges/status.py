@@ -45,7 +45,7 @@ class Status(Judge):
             self._last_seen = time.time()
             return
         seconds = time.time() - self._last_seen
-        if seconds < lab.config.timing.node_grace + SPARE_SECONDS:
+        if seconds < self.stage.config.timing.node_grace + SPARE_SECONDS:
             return
         with suppress(MooringsError, OSError):  # the next call asks again
             is_named = any(self._node in complaint.text.split() for complaint in self._complaints())
