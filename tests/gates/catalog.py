@@ -7,6 +7,7 @@ EVERY_CRASH = f"env MOORINGS_EVERY_CRASH={{parts}} MOORINGS_TEST_OFFSET={{part}}
 WITH_LIBVIRT = f"env MOORINGS_TEST_LIBVIRT=1 {PYTEST}"
 WITH_NODE_IMAGE = """sh -c '[ -e build/node-image/image.qcow2 ] || scripts/node-image.sh && exec "$@"' sh"""
 WITH_CLOUD_IMAGE = """sh -c '[ build/cloud-image/image.qcow2 -nt scripts/cloud-image.sh ] || scripts/cloud-image.sh && exec "$@"' sh"""
+WITH_CEPH_HOST_IMAGE = """sh -c 'scripts/ceph-host-image.sh && exec "$@"' sh"""
 SPECS = "python -m tests.conformance --part {part}/{parts}"
 FAULTS = "python -m tests.faults --part {part}/{parts}"
 FAULT_SAMPLES = 17
@@ -174,11 +175,15 @@ RELEASE = (
     # CI may leave out install/all for lack of time, and a release needs the result on record.
     Suite("installation", "packages", INSTALLATION, minutes=65),
     Suite("upgrades", "lab", command="python -m tests.upgrades", minutes=45, setup="quick"),
+    Suite("upgrades", "examples", "upgrades/test_released_examples.py", minutes=45, uses_proxy=True),
+    Suite("ceph-on-hosts", "life", "ceph/hosts/test_life.py", minutes=45, setup="ceph"),
+    Suite("ceph-on-hosts", "drill", "ceph/hosts/test_drill.py", minutes=60),
     Suite("faults", "matrix", command=FAULTS, parts=10),
     Suite("harms", "plans", command=HARMS, parts=HARM_SAMPLES),
     Suite("explore", "proof", command="python -m tests.explore_proof --jobs 2", minutes=240),
     Suite("explore", "real", command="python -m tests.explore_real", minutes=300),
     *map(_exploration, ("local", "fast", "servers", "ceph")),
+    Suite("explore", "hosts", command="python -m tests.explore_hosts", minutes=75),
     Suite("network-matrix", "triples", NETWORK_MATRIX, f"env MOORINGS_MATRIX_STRENGTH=3 {PYTEST}", minutes=65),
     Suite("crashes", "moves", MOVE_CRASHES, EVERY_CRASH, parts=4, minutes=65, setup="quick"),
     Suite("crashes", "swaps", SWAP_CRASHES, EVERY_CRASH, parts=2, minutes=65),
@@ -199,6 +204,7 @@ RELEASE = (
     # Each of these limits is above the one that the suite gives its virtual machine.
     Suite("vm", "machine", "vm", setup="vm"),
     Suite("vm", "ceph", command="python -m tests.ceph.kernel_clients", minutes=35),
+    Suite("vm", "ceph-host", "vm/ceph", f"{WITH_CEPH_HOST_IMAGE} {PYTEST}", minutes=65, setup="vm image", uses_proxy=True),
     _vm("ipvs", setup="vm"),
     _vm("sctp", setup="vm"),
     *map(_vm, ("node", "install", "eviction", "links", "disks", "wireguard", "rootless")),

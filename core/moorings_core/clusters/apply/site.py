@@ -45,6 +45,10 @@ class Site:
     """How long Services keep the addresses of the previous cloud"""
     has_api = True
     """False while `prepare` has yet to start the server"""
+    lacks_packages = False
+    """True while `prepare` has yet to install some, without which hosts would refuse the new backends in a dry run"""
+    creates_secrets = False
+    """True while `prepare` has yet to write the Secrets of storage classes, which the plan must not ask the user for"""
     preparation: Sequence[PlanStep] = ()
     """What `prepare` adds. The servers and nodes check the rest of the plan afterwards, since they may need that"""
 
@@ -91,6 +95,9 @@ class Site:
     def steps_after(self, client: Client, changes: Sequence[PlannedChange], timeout: float) -> list[Step]:
         """Return the site's last steps."""
         return []
+
+    async def await_storage(self, outcome: str, seconds: float) -> None:
+        """Wait until storage that the site runs is healthy. outcome: begins the error. Raises MooringsError."""
 
     async def restart_by_signal(self, process: Process, timeout: float) -> bool:
         """Restart a process of an earlier release, which knows no requests; return whether that is possible here."""

@@ -15,9 +15,12 @@ from moorings_core.ports.losses import Waiver
 from moorings_core.swaps import stored_file
 
 from .account_review import growth_steps
+from .ceph.redundancy import await_redundancy
+from .ceph.retirement import CephRetirement
 from .cluster_text import ClusterFile
 from .errors import NotCreated
 from .growth import Growth
+from .host_checks import packages_for
 from .renewal import Renewal
 from .session import Options, Session, open_session
 from .shrinking import Shrinking
@@ -33,6 +36,7 @@ class MachinesSite(Site):
         self._renewal = Renewal(session, session.cloud) if session.cloud else None
         self._changes_servers = False
         self._shrinking: Shrinking | None = None
+        self._retirement: CephRetirement | None = None
 
     @property
     def title(self) -> str:
@@ -51,6 +55,8 @@ class MachinesSite(Site):
         if session.cloud and not self._growth.access.is_missing:
             self.preparation = [*self.preparation, *await in_thread(partial(growth_steps, session.cloud))]
         self._changes_servers = self._growth.changes_servers
+        self.lacks_packages = any(host.is_installed and packages_for(session.config, host) for host in self._growth.hosts)
+        self.creates_secrets = self._growth.ceph_growth.is_due
         self.has_api = self._growth.api is not None
         if self._growth.api:
             self.kubeconfig = self._growth.api.kubeconfig
@@ -79,6 +85,7 @@ class MachinesSite(Site):
         if not self.has_api:  # only the server knows the nodes that have left the file
             await self.inspect()
         self.preparation = ()
+        self.creates_secrets = False
 
     async def plan_machines(
         self, client: Client, stored: ClusterConfig, changes: Sequence[PlannedChange], waivers: Collection[Waiver]
@@ -86,11 +93,19 @@ class MachinesSite(Site):
         """Return the removals, and the machines that differ from their pool."""
         self._shrinking = Shrinking(self._session, self._growth)
         renewals = await self._renewal.plan(self._growth) if self._renewal else []
-        return [*await self._shrinking.plan(), *renewals]
+        self._retirement = CephRetirement(self._growth.ceph, self._growth.client or client)
+        return [*await self._retirement.plan(stored), *await self._shrinking.plan(), *renewals]
 
     def steps_before(self, changes: Sequence[PlannedChange], timeout: float) -> list[Step]:
-        """Return the removal of nodes."""
-        return [Step("removing nodes", self._shrinking.run)] if self._shrinking and self._shrinking.names else []
+        """Return the removal of Ceph's disks, and then of nodes."""
+        steps = [Step("removing parts of Ceph", self._retirement.run)] if self._retirement and self._retirement.is_due else []
+        if self._shrinking and self._shrinking.names:
+            steps.append(Step("removing nodes", self._shrinking.run))
+        return steps
+
+    async def await_storage(self, outcome: str, seconds: float) -> None:
+        """Wait for the cluster's own Ceph."""
+        await await_redundancy(self._session, self._growth.ceph.slots, outcome, seconds)
 
     def steps_after(self, client: Client, changes: Sequence[PlannedChange], timeout: float) -> list[Step]:
         """Return the kubeconfig's new address, and the renewal of machines. That is last, because it may end the client's server."""
