@@ -27,6 +27,8 @@ OTHER_MEANINGS = {
     "the kernel's kinds of interfaces": "labs/faults/selection.py labs/faults/impairments.py",
     "a kind of volume or file system": """core/kubernetes/api/admission core/kubernetes/apis core/kubernetes/kubelet/volumes
         core/base/scheme core/volumes/copier labs/node/silent_mounts.py""",
+    "the program `ceph`": """core/clusters/lifecycle/ceph core/clusters/lifecycle/packages.py core/health/ceph_watch.py
+        labs/node/ceph_machine.py""",
     "a kind of link": "core/kernel",
     "an extra, package or process": "core/base/extras.py core/clusters/uninstall/processes.py labs/host/host_packages.py",
     "what an earlier release did, or its interface has": "core/clusters/upgrades/upgrade_actions.py core/ports/cluster.py",
