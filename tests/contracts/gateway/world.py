@@ -13,13 +13,13 @@ import ssl
 import tempfile
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from pathlib import Path
-from types import SimpleNamespace
 
 import httpx
 import pytest
 
 from moorings_core.client.resources import EVENTS, SERVICES
 from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.node import NodeContext
 from moorings_gateway.controller.main import GatewayController
 from moorings_gateway.haproxy.driver import Haproxy
 from moorings_gateway.node import component, feed
@@ -94,9 +94,7 @@ class World:
         self.http = _free_ports()
         self.https, self._marks = self.http + 1, itertools.count()
         self.parameters = {"nodePorts": f"{self.http}-{self.http + PORTS - 1}", "maxConnections": 500, **parameters}
-        self.context = SimpleNamespace(
-            client=api.client, name="node", addresses=(LOOPBACK,), run=directory, root=directory, config=ClusterConfig()
-        )
+        self.context = NodeContext("node", (LOOPBACK,), api.client, ClusterConfig(), directory, directory)
         self.controller = GatewayController(api.client, self.parameters)
         self.haproxy: Observed | None = None
 

@@ -79,14 +79,14 @@ def test_each_change_is_shown_by_field_with_how_it_comes_into_force(after, how, 
 def test_one_impossible_change_prevents_all_others():
     steps = plan(
         load_text(BEFORE),
-        load_text(f"network: {{backend: routed, nodePrefix: 25}}\nservices: {{CIDRs: [10.9.0.0/16]}}\n{BEFORE}"),
+        load_text(f"network: {{backend: routed, nodePrefix: 25}}\nservices: {{dns: {{domain: sea.test}}}}\n{BEFORE}"),
         "sea",
         PRESENT,
     )
     with pytest.raises(NotChangeable) as caught:
         require_possible(steps, "sea")
     assert "nothing was changed" in str(caught.value)
-    assert "network.nodePrefix: 24 -> 25" in str(caught.value) and "services.CIDRs: [10.96.0.0/16] -> [10.9.0.0/16]" in str(caught.value)
+    assert "network.nodePrefix: 24 -> 25" in str(caught.value) and "services.dns.domain: cluster.local -> sea.test" in str(caught.value)
     require_possible([step for step in steps if step.method is not ApplyMethod.NEVER], "sea")
 
 

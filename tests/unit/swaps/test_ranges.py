@@ -161,6 +161,7 @@ async def test_a_nodes_ranges_change_only_by_an_exchange_with_its_standby_ranges
 async def test_a_rollback_returns_a_services_second_address():
     async with in_memory_api() as api:
         client = api.client
+        await client.create(CONFIG_MAPS, {"metadata": {"name": "moorings", "namespace": "kube-system"}})
 
         async def record(*cidrs):
             annotations = {RECORD: encode(ClusterRanges((OLD,), cidrs))}

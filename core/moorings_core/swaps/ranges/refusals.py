@@ -7,12 +7,13 @@ from itertools import combinations
 from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.base.limits import MAX_CLUSTER_RANGES
 from moorings_core.config import cidr_checks, machines_checks
-from moorings_core.config.parameters import is_routed_outside
+from moorings_core.config.parameters import capabilities, is_routed_outside
 from moorings_core.network import peers
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import FOLLOWS_RANGES
 from moorings_core.ports.objects import Object, name_of, status_of
+from moorings_core.ports.parameters import Capability
 from moorings_core.ports.ranges import is_within, overlapping, versions_of
 from moorings_core.swaps.directives import has_agent
 from moorings_core.swaps.node_barrier import some
@@ -103,7 +104,7 @@ def of_platform(change: RangeChange, config: ClusterConfig, *, moves_pods: bool)
         yield f"{PODS} can't change, because {cloud.backend} takes pods' addresses from its subnet (cloud.parameters.routes and podRange)"
     if not is_routed_outside(config.network):
         return
-    if change.new_pod_versions and cloud.backend not in ("none", "metal"):
+    if change.new_pod_versions and Capability.ROUTES in (capabilities("cloud", cloud.backend, cloud.parameters) or ()):
         yield f"a second IP family can't be added while {cloud.backend} routes the pods: swap to vxlan or wireguard first"
     if change.former_pods and config.machines.pools:
         yield f"the firewall of `machines` admits only {PODS}, so no range can go while the cloud routes the pods: swap to vxlan first"
