@@ -17,7 +17,7 @@ from moorings_core.swaps.choice import config_of
 from moorings_core.swaps.node_needs import placement_with_needs
 from moorings_core.swaps.stored_file import read_file
 
-from . import host_setup, server_data, server_health
+from . import address_probe, host_setup, server_data, server_health
 from .api_access import ApiAccess
 from .backup_bucket import BackupBucket
 from .backup_repository import connect_schedule
@@ -57,6 +57,7 @@ class Growth(Census):
     async def inspect(self) -> None:
         """Read the cloud, the hosts and the cluster, and run the preflight. Raises MooringsError."""
         await super().inspect()
+        await address_probe.require_free(self._session.config.server.address, [*self.hosts, *self.outsiders])
         await self.ceph.inspect()
         has_served = any("server" in host.facts.finished for host in self.servers.holders)
         await self.bucket.inspect(self.client, is_new=self._is_restore or not has_served)
