@@ -138,6 +138,8 @@ def test_the_shared_address_survives_a_power_cut_and_a_hanging_server(hosts, fir
 def test_apply_changes_the_shared_address(hosts):
     describe(hosts, "198.51.100.9")
     assert "is in none of its subnets" in hosts.moorings("apply", code=2)
+    describe(hosts, f"{hosts.shared.rpartition('.')[0]}.255")
+    assert "first or last address" in hosts.moorings("apply", code=2)
     describe(hosts, hosts.on("client", "ip -4 -o address show dev eth0").stdout.split()[3].partition("/")[0])
     assert "is in use by the device" in hosts.moorings("apply", code=2)
     describe(hosts, hosts.spare)

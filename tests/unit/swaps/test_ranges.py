@@ -50,6 +50,9 @@ def obstacles(text, nodes):
     [
         (f"network: {{podCIDRs: {[f'10.{number}.0.0/16' for number in range(33)]}}}", "at most 32"),
         (f"network: {{podCIDRs: [{OLD}, 10.64.0.0/15]}}", "keep only the larger one"),
+        (f"network: {{podCIDRs: [{OLD}, {OLD}]}}", "twice"),
+        ("network: {podCIDRs: [169.254.0.0/16]}", "which no node forwards"),
+        (f"services: {{CIDRs: [{FIRST}, 239.0.0.0/24]}}", "which no node forwards"),
         ("network: {podCIDRs: [10.96.8.0/22]}", "which Services use"),
         ("network: {podCIDRs: [192.0.0.0/16]}", "n1 (192.0.2.1)"),
         ("network: {podCIDRs: [10.70.0.0/24]}", "for 1 of the 2 nodes"),

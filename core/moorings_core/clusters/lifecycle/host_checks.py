@@ -118,6 +118,8 @@ def _shared_address(config: ClusterConfig, host: Host) -> Iterator[Finding]:
     own = [interface for link, interfaces in host.facts.addresses.items() if link != "lo" for interface in interfaces]
     if any(interface.ip == address for interface in own):
         yield obstacle(f"it has server.address {address} as its own: choose a free address")
+    elif any(address in (interface.network[0], interface.network[-1]) for interface in own):
+        yield obstacle(f"server.address {address} is the first or last address of its subnet, which no host can use: choose another")
     elif host.is_server and not any(address in interface.network for interface in own):
         subnets = ", ".join(sorted({str(interface.network) for interface in own}))
         yield obstacle(f"server.address {address} is in none of its subnets ({subnets}): all servers have to share the link that has it")

@@ -22,6 +22,8 @@ from .change import RangeChange
 
 PODS = "network.podCIDRs"
 SERVICES = "services.CIDRs"
+UNROUTABLE = ("0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/4", "::/64", "fe80::/10", "ff00::/8")
+"""Unspecified, loopback, link-local and multicast addresses. Source: RFC 6890"""
 
 
 def of_ranges(change: RangeChange, config: ClusterConfig, service_cidrs: Sequence[str]) -> Iterator[str]:
@@ -32,8 +34,13 @@ def of_ranges(change: RangeChange, config: ClusterConfig, service_cidrs: Sequenc
             yield f"{path} has {len(ranges)} ranges, and may have at most {MAX_CLUSTER_RANGES}: give fewer and larger ones"
             return
         for one, other in combinations(ranges, 2):
-            if overlapping(one, [other]) and (one in new or other in new):
+            if one == other:
+                yield f"{path} has {one} twice: remove one"
+            elif overlapping(one, [other]) and (one in new or other in new):
                 yield f"{path}: {one} overlaps {other}: keep only the larger one"
+        for cidr in new:
+            for reserved in overlapping(cidr, UNROUTABLE)[:1]:
+                yield f"{path}: {cidr} overlaps {reserved}, which no node forwards: choose a private range"
     if wanted.services[:1] != present.services[:1]:
         yield f"{SERVICES}: {present.services[0]} has to stay first, because pods and certificates know its addresses of the API and DNS"
     if versions_of(wanted.pods)[:1] != versions_of(present.pods)[:1]:
