@@ -144,11 +144,11 @@ class Database(Writer):
         return self.hosts.lab.wait_for("an answer", lambda: self._client("psql", "-Atc", query).stdout, PATIENCE)
 
     def _client(self, program, *words):
-        """libpq tries each host's NodePort, and keep-alives end a connection to a host that has lost power."""
-        addresses = ",".join(self.hosts.addresses[host] for host in self.hosts.servers)
+        """Connect to the NodePort of a host that runs. Keep-alives end a connection to a database that has lost power."""
+        address = self.hosts.addresses[self.hosts.server]
         options = "connect_timeout=2 keepalives_idle=2 keepalives_interval=1 tcp_user_timeout=5000"
         command = ["env", *(f"{name}={value}" for name, value in ENVIRONMENT.items()), str(PACKAGES / HOME / "bin" / program), *words]
-        return self.hosts.on("client", shlex.join([*command, f"host={addresses} port={NODE_PORT} user=postgres {options}"]), check=False)
+        return self.hosts.on("client", shlex.join([*command, f"host={address} port={NODE_PORT} user=postgres {options}"]), check=False)
 
 
 class SharedVolume(Writer):
