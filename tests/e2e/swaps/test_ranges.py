@@ -61,8 +61,10 @@ def test_a_full_range_is_reported_and_an_added_one_serves_a_new_node_without_a_r
         assert "0 of 2 ranges for nodes are free" in lab.moorings("cluster", "status").stdout
         assert "which Services use" in net.refusal([small, "10.96.4.0/22"])
         assert "contains the addresses of the nodes" in net.refusal([small, str(places.layout(lab).subnet)])
-        lab.node("node-2", "ip", "route", "add", "10.71.8.0/24", "dev", "eth0")
+        lab.node("node-2", "ip", "route", "add", "10.71.8.0/24", "dev", "eth0", "table", "52")
         assert "node-2: 10.71.0.0/16 contains its route to 10.71.8.0/24 on eth0" in net.refusal([small, "10.71.0.0/16"])
+        lab.node("server", "ip", "address", "add", "10.72.0.5/32", "dev", "lo")
+        assert "server: 10.72.0.0/16 contains its route to 10.72.0.5/32" in net.refusal([small, "10.72.0.0/16"])
         pods = {pod["metadata"]["uid"] for pod in net.pods()}
         with net.lossless():
             with NetworkLab.dropping(net, f"ip saddr {NEW}"):
@@ -97,6 +99,7 @@ def test_a_replaced_range_keeps_old_and_new_pods_connected_resumes_and_goes_back
         ingress = lab.wait_for("the Ingress", lambda: lab.get("ingress", "web")["status"]["loadBalancer"]["ingress"][0]["ip"])
         plan = net.apply([NEW], [SERVICES], "--dry-run")
         assert "the present effect of the policies default/by-address (10.64.0.0/16);" in plan
+        assert "allow no eviction now: default/held" in plan
 
         def await_mixed_pods():
             lab.wait_for("new pods", lambda: is_in(NEW, net.addresses("client")) and is_in(NEW, net.addresses("stranger")), timeout=90)

@@ -98,6 +98,8 @@ def test_nodes_that_need_the_new_range_have_to_come_after_it():
     ("wanted", "tree", "expected"),
     [
         ([NEW], {"from": [{"ipBlock": {"cidr": "0.0.0.0/0", "except": ["10.64.3.0/24"]}}]}, (["10.64.3.0/24"], False)),
+        ([NEW], [{"cidr": "10.70.0.0/15"}, {"cidr": "10.64.0.0/15", "except": [OLD]}], (["10.64.0.0/15", "10.70.0.0/15", OLD], False)),
+        ([NEW], {"cidr": "0.0.0.0/0", "except": [OLD, NEW]}, ([OLD, NEW], True)),
         ([NEW], ["10.70.1.0/24"], (["10.70.1.0/24"], False)),
         ([NEW], [OLD, NEW], ([OLD, NEW], True)),
         ([NEW], "allow 10.64.0.7;", (["10.64.0.7/32"], False)),

@@ -5,6 +5,7 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 
 from moorings_core.base import release
+from moorings_core.base.addresses import parse_address
 from moorings_core.base.component_helpers.node_removal import Placement
 from moorings_core.base.component_helpers.workload_health import owner_of
 from moorings_core.client import resources
@@ -47,7 +48,7 @@ async def forecast(client: Client, source: Choice, target: Choice) -> Forecast:
         *refusals.of_nodes(change, config, nodes),
         *refusals.of_platform(change, config, moves_pods=moves_pods),
         *_of_services(change, leaving),
-        *await _of_servers(client),
+        *await _of_servers(client, change),
     ]
     if obstacles:
         return Forecast(refusals=obstacles)
@@ -56,11 +57,14 @@ async def forecast(client: Client, source: Choice, target: Choice) -> Forecast:
     return Forecast([loss for part in parts for loss in part.losses if loss.objects], notes=[note for part in parts for note in part.notes])
 
 
-async def _of_servers(client: Client) -> list[str]:
+async def _of_servers(client: Client, change: RangeChange) -> list[str]:
     leases = await all_of(client, resources.LEASES, NAMESPACE, labels=resources.API_SERVER_LEASES)
     versions = {address_of(lease): status_of(lease)["version"] for lease in leases if is_live(lease, time.time())}
     if others := [address for address, version in versions.items() if version != release.VERSION]:
         return [f"the servers {some(others)} run another release than {release.VERSION}: finish the upgrade first"]
+    new = [*change.new_pods, *change.new_services]
+    if inside := [address for address in versions if parse_address(address) and is_within(address, new)]:
+        return [f"a new range contains the addresses of the servers {some(inside)}: choose another range"]
     return []
 
 
@@ -97,11 +101,13 @@ def _of_families(change: RangeChange, leaving: Sequence[tuple[Object, str]], ser
 async def _of_renewal(client: Client, change: RangeChange, nodes: Sequence[Object]) -> Forecast:
     pods = await all_of(client, resources.PODS)
     outdated = outdated_pods(pods, set(map(name_of, nodes)), change.wanted.pods)
-    placement = Placement(nodes, pods, (), workloads={"Job": await all_of(client, resources.JOBS)})
+    budgets = await all_of(client, resources.POD_DISRUPTION_BUDGETS)
+    placement = Placement(nodes, pods, (), budgets=budgets, workloads={"Job": await all_of(client, resources.JOBS)})
     unowned = [ObjectName.of("Pod", pod) for pod in outdated if not owner_of(pod)]
     advice = "no controller would replace them, so they restart in place"
     losses = [*placement.restart_losses(outdated), Loss(LossKind.POD, "the processes of", unowned, advice, Waiver.ALLOW_UNOWNED_PODS)]
-    return Forecast(losses, notes=[f"pods that get new addresses: {len(outdated)}; they are evicted node by node, within their budgets"])
+    count = f"pods that get new addresses: {len(outdated)}; they are evicted node by node, within their budgets"
+    return Forecast(losses, notes=[count, *placement.budget_notes(map(name_of, nodes))])
 
 
 async def _of_mentions(client: Client, change: RangeChange, config: ClusterConfig, services: Sequence[Object]) -> Forecast:

@@ -1,23 +1,40 @@
-"""Compares new ranges with what a node reaches by its own routes."""
+"""Compares new ranges with what a host reaches by its own routes."""
 
+import asyncio
 from collections.abc import Iterator, Sequence
 from socket import AF_INET, AF_INET6
 
+from moorings_core.client.paging import all_of
+from moorings_core.client.resources import SERVICE_CIDRS
 from moorings_core.kernel import rtnetlink
-from moorings_core.kernel.rtnetlink.objects import UNICAST
+from moorings_core.kernel.rtnetlink.objects import LOCAL, UNICAST
+from moorings_core.ports.client import Client
+from moorings_core.ports.objects import spec_of
 from moorings_core.ports.ranges import is_within, overlapping
+
+from .change import RangeChange
 
 DEFAULT_PREFIX = 1
 """Up to this length a route stands for everything else: VPNs replace the default route by its halves. Source: openvpn(8), def1"""
+TABLES = range(1 << 32)
+"""VPNs such as Tailscale and strongSwan have tables of their own, and the local one has the host's addresses"""
 
 
 def read_routes() -> dict[str, str]:
-    """Return the destinations of the main table, with the names of their links. Blocks. Raises RtnetlinkError, OSError."""
+    """Return the destinations of all tables, with the names of their links. Blocks. Raises RtnetlinkError, OSError."""
     with rtnetlink.connect() as node:
         names = {link.index: link.name for link in node.links()}
-        routes = [route for family in (AF_INET, AF_INET6) for route in node.routes(family) if route.type == UNICAST]
-    specific = (route for route in routes if route.destination.prefixlen > DEFAULT_PREFIX)
+        routes = [route for family in (AF_INET, AF_INET6) for route in node.routes(family, tables=TABLES)]
+    specific = (route for route in routes if route.type in (UNICAST, LOCAL) and route.destination.prefixlen > DEFAULT_PREFIX)
     return {str(route.destination): names.get(route.link, "several links") for route in specific}
+
+
+async def first_collision(client: Client, change: RangeChange) -> str:
+    """Return the first route of this host that the new ranges would hide, or "". Raises ApiError, RtnetlinkError, OSError."""
+    service_cidrs = [cidr for each in await all_of(client, SERVICE_CIDRS) for cidr in spec_of(each)["cidrs"]]
+    in_use = [*change.present.pods_in_use, *service_cidrs]
+    routes = await asyncio.to_thread(read_routes)
+    return next(collisions([*change.new_pods, *change.new_services], in_use, routes), "")
 
 
 def collisions(new: Sequence[str], in_use: Sequence[str], routes: dict[str, str]) -> Iterator[str]:

@@ -26,7 +26,16 @@ class Mention(NamedTuple):
 
 def mention_in(tree: object, change: RangeChange) -> Mention | None:
     """Return what a JSON tree names of the ranges that come or go. A range that contains all pods before and after does not count."""
-    named = [cidr for cidr in dict.fromkeys(_ranges_in(tree)) if not _contains_all_pods(cidr, change)]
+    found = list(_ranges_in(tree))
+    admitted = _mention([cidr for cidr, is_excepted in found if not is_excepted], change)
+    excepted = _mention([cidr for cidr, is_excepted in found if is_excepted], change)
+    if admitted and excepted:
+        return Mention(list(dict.fromkeys((*admitted.ranges, *excepted.ranges))), admitted.is_prepared and excepted.is_prepared)
+    return admitted or excepted
+
+
+def _mention(found: Sequence[str], change: RangeChange) -> Mention | None:
+    named = [cidr for cidr in dict.fromkeys(found) if not _contains_all_pods(cidr, change)]
     former = [cidr for cidr in named if overlapping(cidr, change.former_pods) and not is_within(cidr, change.wanted.pods)]
     new = [cidr for cidr in named if overlapping(cidr, change.new_pods)]
     # Whoever names a whole range that stays may mean all pods, and will miss those of a new one.
@@ -42,11 +51,15 @@ def _contains_all_pods(cidr: str, change: RangeChange) -> bool:
     return not change.new_pod_versions and all(is_within(own, [cidr]) for own in pods)
 
 
-def _ranges_in(tree: object) -> Iterator[str]:
+def _ranges_in(tree: object, *, is_excepted: bool = False) -> Iterator[tuple[str, bool]]:
+    """Yield each range, and whether it stands in the `except` of an ipBlock."""
     if isinstance(tree, str):
         for text in ADDRESS_OR_RANGE.findall(tree):
             with suppress(ValueError):
-                yield str(ip_network(text, strict=False))
-    elif isinstance(tree, Mapping | list | tuple):
-        for value in tree.values() if isinstance(tree, Mapping) else tree:
-            yield from _ranges_in(value)
+                yield str(ip_network(text, strict=False)), is_excepted
+    elif isinstance(tree, Mapping):
+        for key, value in tree.items():
+            yield from _ranges_in(value, is_excepted=key == "except")
+    elif isinstance(tree, list | tuple):
+        for value in tree:
+            yield from _ranges_in(value, is_excepted=is_excepted)

@@ -4,14 +4,11 @@ import asyncio
 from collections.abc import Awaitable, Callable, Collection, Mapping
 from dataclasses import asdict, replace
 
-from moorings_core.client.paging import all_of
-from moorings_core.client.resources import SERVICE_CIDRS
 from moorings_core.config.range_record import recorded_ranges
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.errors import reason_of
 from moorings_core.ports.network import NetworkError, RenumberingNetwork
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.objects import spec_of
 from moorings_core.swaps.choice import RANGES, config_of
 from moorings_core.swaps.directives import Directive, Stage
 from moorings_core.swaps.follower import Assignment, SwapFollower
@@ -97,10 +94,7 @@ class NodeRanges:
     async def _check(self, assignment: Assignment, directive: Directive) -> None:
         context = self._context
         change = RangeChange(context.ranges.current or ranges_of(directive.source), ranges_of(directive.target))
-        service_cidrs = [cidr for each in await all_of(context.client, SERVICE_CIDRS) for cidr in spec_of(each)["cidrs"]]
-        in_use = [*change.present.pods_in_use, *service_cidrs]
-        routes = await asyncio.to_thread(host_routes.read_routes)
-        if problem := next(host_routes.collisions([*change.new_pods, *change.new_services], in_use, routes), ""):
+        if problem := await host_routes.first_collision(context.client, change):
             raise NetworkError(problem)
         moves_pods = bool(directive.detail.get(MOVES_PODS))
         if not (moves_pods or change.new_pods):

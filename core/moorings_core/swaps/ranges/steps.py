@@ -17,6 +17,7 @@ from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Object, name_of, resource_version_of
 from moorings_core.ports.ranges import ClusterRanges, assigned_ranges, versions_of
 from moorings_core.swaps import stored_file
+from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.directives import Report, Stage, has_agent
 from moorings_core.swaps.network.pod_probes import remove_probes
 from moorings_core.swaps.network.probe_results import UNPROBED
@@ -25,7 +26,7 @@ from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.services.steps import delete_probe
 
-from . import node_ranges, service_ranges
+from . import host_routes, node_ranges, service_ranges
 from .change import RangeChange, needs_other_ranges, present_ranges, ranges_of
 from .cloud_routes import await_cloud_routes
 from .messages import BASELINE, CLUSTER_IPS, MOVES_PODS, NODES_VERSION, OUTDATED, REWIRE
@@ -58,10 +59,12 @@ class RangeSteps(NetworkSteps):
         return ", ".join(run.state[TRIED_PODS])
 
     async def check(self, run: SwapRun) -> None:
-        """Have each node compare the new ranges with its routes. The forecast has checked all that the API can tell."""
+        """Have this server and each node compare the new ranges with its routes. The forecast has checked all that the API can tell."""
         change = RangeChange(await _present(run), ranges_of(run.target))
         moves_pods = change.moves_pods(await node_ranges.read_nodes(run))
         await self.on_nodes(run, Stage.CHECK, {MOVES_PODS: moves_pods, UNPROBED: Waiver.SKIP_PROBES in run.waivers})
+        if problem := await host_routes.first_collision(run.client, change):
+            raise SwapFailed(f"the leading server: {problem}")
         tried = change.wanted.pods if moves_pods else change.separate_pods
         await run.remember(**{MOVES_PODS: moves_pods, TRIED_PODS: tried, NEW_SERVICES: change.new_services})
 
