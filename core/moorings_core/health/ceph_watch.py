@@ -4,6 +4,7 @@ Source: Ceph's "Health checks". `ceph health mute CODE` silences a check here, t
 """
 
 import json
+from collections.abc import Sequence
 from functools import partial
 
 from moorings_core.base import programs
@@ -27,6 +28,7 @@ WATCHED = (
     "PG_DEGRADED",
     "OSD_DOWN",
     "MON_DOWN",
+    "MON_DISK_LOW",
     "MGR_DOWN",
     "FS_DEGRADED",
     "MDS_INSUFFICIENT_STANDBY",
@@ -41,11 +43,13 @@ async def watch_own_ceph() -> None:
     await watch("ceph", _probe, INTERVAL_SECONDS, RECHECK_SECONDS)
 
 
-def problem(status: Object) -> str:
-    """Return what needs attention in the answer of `ceph status`, or "". Pure."""
+def problem(status: Object, hosts: Sequence[str] = ()) -> str:
+    """Return what needs attention in the answer of `ceph status`, or "". hosts: those with an OSD that is down. Pure."""
     checks = {code: check for code, check in status["health"]["checks"].items() if not check.get("muted")}
     errors = [code for code, check in checks.items() if check["severity"] == "HEALTH_ERR" and code not in WATCHED]
     messages = [checks[code]["summary"]["message"] for code in (*errors, *WATCHED) if code in checks]
+    if hosts:
+        messages.insert(0, f"disks are down on {', '.join(hosts)}")
     osds = status["osdmap"]
     down = osds["num_osds"] - osds["num_up_osds"]
     if down and "OSD_DOWN" not in status["health"]["checks"]:  # Ceph stops warning once it has copied the data elsewhere
@@ -56,9 +60,18 @@ def problem(status: Object) -> str:
 async def _probe() -> str:
     if not own_ceph.HEALTH_KEYRING.exists():
         return ""
-    command = ["ceph", "--name", own_ceph.HEALTH_USER, "status", "--format", "json"]
     try:
-        done = await in_thread(partial(programs.run, command, timeout=ANSWER_SECONDS))
+        status = await _ask("status")
+        if not problem(status):
+            return ""
+        tree = await _ask("osd", "tree", "down")
     except programs.ProgramTimeout:
         return "its monitors have no quorum, so the I/O of its volumes waits"
-    return problem(json.loads(done.stdout))
+    return problem(status, sorted(node["name"] for node in tree["nodes"] if node["type"] == "host"))
+
+
+async def _ask(*words: str) -> Object:
+    command = ["ceph", "--name", own_ceph.HEALTH_USER, *words, "--format", "json"]
+    done = await in_thread(partial(programs.run, command, timeout=ANSWER_SECONDS))
+    answer: Object = json.loads(done.stdout)
+    return answer

@@ -67,6 +67,7 @@ def test_one_apply_moves_a_database_from_a_local_volume_to_ceph(hosts, database)
     volume = hosts.items("pvc")["data-db-0"]["spec"]["volumeName"]
     assert hosts.items("pv")[volume]["spec"]["csi"]["driver"] == "ceph.csi.moorings.dev"
     assert_nothing_is_lost(hosts, database)
+    hosts.on("client", f"{hosts.programs}/moorings volume forget data-db-0 --kubeconfig /root/.config/moorings/clusters/shop-*/kubeconfig")
 
 
 def test_each_host_loses_power_in_turn(hosts, database, shared):
@@ -118,7 +119,7 @@ def test_the_pool_fills_up_and_gets_more_disks(hosts, database, shared):
 def test_a_disk_fails_and_is_taken_out(hosts, database, shared):
     host = hosts.servers[1]
     hosts.break_disk(host, A)
-    hosts.wait_for_status("1 osds down")
+    hosts.wait_for_status(f"disks are down on {host};")
     database.wait_for_write()
     hosts.give({name: [B] if name == host else [A, B] for name in hosts.servers})
     hosts.says("apply")

@@ -216,3 +216,4 @@ def test_the_watch_reports_what_endangers_data():
         "pg_damaged; osd_nearfull; mon_clock_skew; see"
     )
     assert "1 of 3 OSDs are down" in problem(status(up=2))
+    assert problem(status(MON_DISK_LOW={}), ["host-2"]).startswith("disks are down on host-2; mon_disk_low; see")
