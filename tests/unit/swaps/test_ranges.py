@@ -51,6 +51,7 @@ def obstacles(text, nodes):
         (f"network: {{podCIDRs: {[f'10.{number}.0.0/16' for number in range(33)]}}}", "at most 32"),
         (f"network: {{podCIDRs: [{OLD}, 10.64.0.0/15]}}", "keep only the larger one"),
         (f"network: {{podCIDRs: [{OLD}, {OLD}]}}", "twice"),
+        (f"network: {{podCIDRs: [{OLD}, 10.85.0.0/30]}}", "smaller than a node's part"),
         ("network: {podCIDRs: [169.254.0.0/16]}", "which no node forwards"),
         (f"services: {{CIDRs: [{FIRST}, 239.0.0.0/24]}}", "which no node forwards"),
         ("network: {podCIDRs: [10.96.8.0/22]}", "which Services use"),

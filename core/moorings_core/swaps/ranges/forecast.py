@@ -104,7 +104,7 @@ async def _of_renewal(client: Client, change: RangeChange, nodes: Sequence[Objec
     budgets = await all_of(client, resources.POD_DISRUPTION_BUDGETS)
     placement = Placement(nodes, pods, (), budgets=budgets, workloads={"Job": await all_of(client, resources.JOBS)})
     unowned = [ObjectName.of("Pod", pod) for pod in outdated if not owner_of(pod)]
-    advice = "no controller would replace them, so they restart in place"
+    advice = "no controller would replace them, so they restart in place, or end if their restartPolicy is Never"
     losses = [*placement.restart_losses(outdated), Loss(LossKind.POD, "the processes of", unowned, advice, Waiver.ALLOW_UNOWNED_PODS)]
     count = f"pods that get new addresses: {len(outdated)}; they are evicted node by node, within their budgets"
     return Forecast(losses, notes=[count, *placement.budget_notes(map(name_of, nodes))])

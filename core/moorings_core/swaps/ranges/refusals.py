@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from ipaddress import ip_network
 from itertools import combinations
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
@@ -41,6 +42,9 @@ def of_ranges(change: RangeChange, config: ClusterConfig, service_cidrs: Sequenc
         for cidr in new:
             for reserved in overlapping(cidr, UNROUTABLE)[:1]:
                 yield f"{path}: {cidr} overlaps {reserved}, which no node forwards: choose a private range"
+    for network in map(ip_network, change.new_pods) if config.network.allocate_node_cidrs else ():
+        if network.version == 4 and network.prefixlen > config.network.node_prefix:
+            yield f"{PODS}: {network} is smaller than a node's part, which is a /{config.network.node_prefix}: give a larger range"
     if wanted.services[:1] != present.services[:1]:
         yield f"{SERVICES}: {present.services[0]} has to stay first, because pods and certificates know its addresses of the API and DNS"
     if versions_of(wanted.pods)[:1] != versions_of(present.pods)[:1]:
