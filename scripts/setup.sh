@@ -150,7 +150,7 @@ else
     system_packages
     python_environment
 fi
-ceph_programs="ceph ceph-bluestore-tool ceph-fuse ceph-mds ceph-mgr ceph-mon ceph-osd rados rbd qemu-storage-daemon"
+ceph_programs="ceph ceph-bluestore-tool ceph-fuse ceph-mds ceph-mgr ceph-mon ceph-osd monmaptool rados rbd qemu-storage-daemon"
 for program in $ceph_programs; do
     [ ! -x "build/ceph/usr/bin/$program" ] || ln -sf ../../scripts/unpacked-ceph.sh "build/bin/$program"
 done

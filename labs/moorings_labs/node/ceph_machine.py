@@ -26,6 +26,7 @@ PROGRAMS = (
     "ceph-mgr",
     "ceph-mon",
     "ceph-osd",
+    "monmaptool",
     "rados",
     "rbd",
     "qemu-storage-daemon",

@@ -1,10 +1,13 @@
 """The file drives Ceph's disks and hosts from creation to deletion, and a volume keeps its data. Each test continues the one before."""
 
+from pathlib import Path
+
 import pytest
 
 from .site import IDLE, PATIENCE, A, B, site
 
 pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.full_setup, pytest.mark.timeout(1800)]
+GUIDE = Path(__file__).parents[3] / "docs/guides/ceph-on-hosts.md"
 THREE = {"host-1": [A], "host-2": [A], "host-3": [A]}
 NOTES = f"""
 apiVersion: apps/v1
@@ -153,6 +156,22 @@ def test_delete_keeps_the_data_and_a_restore_adopts_it(hosts):
     assert hosts.on("host-1", "pgrep -l ceph", check=False).stdout == ""
     assert "it has the Ceph of the cluster shop" in hosts.says("cluster create", code=2)
     assert "format" not in hosts.says("cluster restore /mnt/outside/objects.backup")
+    assert_note_is_whole(hosts)
+
+
+def test_the_guide_saves_the_data_of_the_last_host(hosts):
+    hosts.on("host-1", "moorings backup /mnt/outside/last.backup")
+    write_note(hosts)
+    hosts.wait_until_well()
+    hosts.says("cluster delete --yes")
+    for host, disk in (("host-2", A), ("host-4", B)):
+        hosts.on(host, f"rm -rf /var/lib/ceph/*/* /etc/ceph/* /etc/systemd/system/ceph-*.d; wipefs --all {disk}")
+    assert "only host-1 has a monitor of Ceph" in hosts.says("cluster restore /mnt/outside/last.backup", code=2)
+    lines = GUIDE.read_text().partition("## Two hosts are lost")[2].split("```")[1].removeprefix("sh")
+    hosts.on("host-1", lines.replace("LAST", "host-1").replace("LOST1", "host-2").replace("LOST2", "host-4"))
+    hosts.says("cluster restore /mnt/outside/last.backup")
+    hosts.says("apply")
+    assert hosts.osds() == ["host-1", "host-2", "host-4"]
     assert_note_is_whole(hosts)
 
 

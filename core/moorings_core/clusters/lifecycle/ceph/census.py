@@ -22,7 +22,7 @@ from .host_state import HostState, read_host_state
 
 WITHOUT_CEPH = (release.SECOND_VERSION, release.THIRD_VERSION, release.FOURTH_VERSION)
 """The versions with which the names of earlier releases on hosts begin"""
-LOST_MONITORS = "see docs/guides/ceph-on-hosts.md#what-is-left-to-cephs-own-tools"
+LOST_MONITORS = "see docs/guides/ceph-on-hosts.md#two-hosts-are-lost"
 
 
 class CephCensus:
@@ -127,8 +127,18 @@ class CephCensus:
                 yield f"{unreached[0]} has cephDisks and can't be reached, and Ceph is set up only when all its hosts answer"
             elif survivors:
                 yield f"{survivors[0]} has Ceph's data, but no host has a monitor: {LOST_MONITORS}"
-        elif self.state and not any(self.monitors.get(name) == self.state.monitors[name] for name in self.state.quorum):
+        elif self.state is None:
+            yield from self._lost_majority()
+        elif not any(self.monitors.get(name) == self.state.monitors[name] for name in self.state.quorum):
             yield "all of Ceph's running monitors would move at once, and its clients would lose it: keep one of their hosts for now"
+
+    def _lost_majority(self) -> Iterator[str]:
+        """Disks get data only after three monitors have joined, so with data, a single monitor would wait for ever."""
+        holders = [host.name for host, state in self.hosts.items() if state.has_monitor]
+        has_data = any(slot.use is not Use.NEW for slots in self.slots.values() for slot in slots)
+        if has_data and len(holders) + len(self.absent) == 1:
+            choice = "bring back another one's host, let this one go on alone, or give up Ceph's data for a backup"
+            yield f"only {holders[0]} has a monitor of Ceph, and that is no majority: {choice} ({LOST_MONITORS})"
 
     async def _leaving_hosts(self) -> list[Host]:
         census = self.census
