@@ -140,7 +140,7 @@ def test_apply_changes_the_shared_address(hosts):
     assert "is in none of its subnets" in hosts.moorings("apply", code=2)
     describe(hosts, f"{hosts.shared.rpartition('.')[0]}.255")
     assert "first or last address" in hosts.moorings("apply", code=2)
-    describe(hosts, hosts.on("client", "ip -4 -o address show dev eth0").stdout.split()[3].partition("/")[0])
+    describe(hosts, hosts.on("host-1", "ip route show default").stdout.split()[2])
     assert "is in use by the device" in hosts.moorings("apply", code=2)
     describe(hosts, hosts.spare)
     assert f"the API at {hosts.shared}" in " ".join(hosts.moorings("apply").split())
