@@ -2,9 +2,12 @@
 
 import asyncio
 from dataclasses import replace
+from unittest.mock import AsyncMock
 
 import pytest
 
+from moorings_core.client.http import HttpClient
+from moorings_core.client.kubeconfig import Credentials
 from moorings_core.client.resources import CONFIG_MAPS, NODES, SERVICE_CIDRS, SERVICES
 from moorings_core.config import load_text
 from moorings_core.config.range_record import RECORD, encode, recorded_ranges, service_cidr_objects
@@ -14,7 +17,7 @@ from moorings_core.ports.errors import Invalid
 from moorings_core.ports.node import FOLLOWS_RANGES
 from moorings_core.ports.ranges import STANDBY_RANGES, ClusterRanges, RangeFeed, routed_ranges
 from moorings_core.swaps.choice import RANGES, Section, config_of
-from moorings_core.swaps.ranges import refusals
+from moorings_core.swaps.ranges import host_routes, refusals
 from moorings_core.swaps.ranges import service_ranges as services
 from moorings_core.swaps.ranges.change import RangeChange, ranges_of
 from moorings_core.swaps.ranges.host_routes import collisions
@@ -117,6 +120,14 @@ def test_mentions(wanted, tree, expected):
 def test_only_routes_that_a_new_range_would_hide_collide():
     assert not list(collisions([NEW, "10.64.0.0/15"], [OLD], {"10.0.0.0/8": "eth0", "10.64.1.0/24": "vxlan"}))
     assert "is a part of its route to 10.68.0.0/14 on tun0" in "".join(collisions([NEW], [OLD], {"10.68.0.0/14": "tun0"}))
+
+
+async def test_a_range_may_not_hide_the_address_at_which_a_node_reaches_the_api(monkeypatch):
+    monkeypatch.setattr(host_routes, "read_routes", dict)
+    monkeypatch.setattr(host_routes, "all_of", AsyncMock(return_value=[]))
+    client = HttpClient(Credentials("https://10.70.0.9:6443"))
+    found = await host_routes.first_collision(client, RangeChange(PRESENT, ClusterRanges((OLD, NEW), (FIRST,))))
+    assert "10.70.0.9 on the way to the API" in found
 
 
 def test_status_warns_when_a_fifth_is_left():

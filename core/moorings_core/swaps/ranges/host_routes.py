@@ -2,8 +2,10 @@
 
 import asyncio
 from collections.abc import Iterator, Sequence
-from socket import AF_INET, AF_INET6
+from socket import AF_INET, AF_INET6, gaierror, getaddrinfo
+from urllib.parse import urlsplit
 
+from moorings_core.client.http import HttpClient
 from moorings_core.client.paging import all_of
 from moorings_core.client.resources import SERVICE_CIDRS
 from moorings_core.kernel import rtnetlink
@@ -34,7 +36,16 @@ async def first_collision(client: Client, change: RangeChange) -> str:
     service_cidrs = [cidr for each in await all_of(client, SERVICE_CIDRS) for cidr in spec_of(each)["cidrs"]]
     in_use = [*change.present.pods_in_use, *service_cidrs]
     routes = await asyncio.to_thread(read_routes)
+    if isinstance(client, HttpClient):  # a node that has lost the API would not hear of a rollback
+        routes |= dict.fromkeys(await asyncio.to_thread(_addresses_of, client.configured_server), "the way to the API")
     return next(collisions([*change.new_pods, *change.new_services], in_use, routes), "")
+
+
+def _addresses_of(url: str) -> list[str]:
+    try:
+        return [str(address[0]) for *_, address in getaddrinfo(urlsplit(url).hostname, None)]
+    except gaierror:  # the client has moved to another server, and the forecast knows those
+        return []
 
 
 def collisions(new: Sequence[str], in_use: Sequence[str], routes: dict[str, str]) -> Iterator[str]:

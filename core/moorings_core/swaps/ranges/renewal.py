@@ -76,7 +76,7 @@ class Renewal:
             advice = f"delete these pods, or use {Waiver.ALLOW_UNOWNED_PODS.flag} to restart them"
             raise SwapFailed(f"no controller would replace {some(names)}: {advice}")
         await run.extend(seconds_of(run) + run.timeout)
-        await run.waiting_for(f"the eviction of the pods on {node}")
+        await run.waiting_for(f"the eviction of the pods on {node}, within their budgets: {some(list(map(drain.pod_name, pods)))}")
         evicted = list(filter(_is_replaced, pods))
         last = None if Waiver.SKIP_HEALTH_CHECK in run.waivers else LastReplicas(run.client, evicted, node_returns=True)
         if staying := await drain.evict(run.client, evicted, seconds_of(run), last=last):
