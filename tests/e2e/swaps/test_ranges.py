@@ -1,5 +1,6 @@
 """`moorings apply` adds and replaces pod ranges, and makes a cluster dual-stack, while a Service with two replicas loses no request."""
 
+import json
 from contextlib import contextmanager
 from ipaddress import ip_address, ip_network
 from types import SimpleNamespace
@@ -69,6 +70,8 @@ def test_a_full_range_is_reported_and_an_added_one_serves_a_new_node_without_a_r
         with net.lossless():
             with NetworkLab.dropping(net, f"ip saddr {NEW}"):
                 assert f"pod traffic does not pass over {NEW}" in net.apply([small, NEW], check=False)
+            with NetworkLab.dropping(net, "ip saddr 10.64.2.0/23"):
+                assert "pod traffic does not pass over 10.64.2.0/23" in net.apply(["10.64.0.0/22"], check=False)
             net.uses_only(small)
             said = net.apply([small, NEW], [SERVICES, "10.97.0.0/24"])
         assert "passed on 2 paths" in said and "all nodes reached a Service in 10.97.0.0/24" in said
@@ -149,6 +152,11 @@ def test_a_cluster_becomes_dual_stack_and_goes_back(request, tmp_path):
             lab.kubectl("expose", "deployment", "web", "--name=six", "--port=80", "--cluster-ip=fd96::60")
             assert "default/six (fd96::60)" in net.refusal([OLD])
             lab.delete("service", "six")
+            for policy, families in (("SingleStack", ["IPv6"]), ("RequireDualStack", ["IPv4", "IPv6"])):
+                spec = {"clusterIP": "None", "selector": {"app": "web"}, "ipFamilyPolicy": policy, "ipFamilies": families}
+                lab.apply(json.dumps({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "peers"}, "spec": spec}))
+                assert "default/peers need IPv6" in net.refusal([OLD])
+                lab.delete("service", "peers")
             assert f"the second addresses of default/web ({second})" in net.apply([OLD], [SERVICES], "--allow-unowned-pods")
         net.uses_only(OLD)
         spec = lab.get("service", "web")["spec"]

@@ -117,6 +117,13 @@ def test_mentions(wanted, tree, expected):
     assert mention_in(tree, RangeChange(PRESENT, ClusterRanges(tuple(wanted), (FIRST,)))) == expected
 
 
+@pytest.mark.parametrize(
+    ("present", "unused"), [([OLD], ["10.66.0.0/15"]), ([OLD, "10.66.0.0/16"], ["10.65.0.0/16"]), (["10.64.0.0/15", "10.66.0.0/15"], [])]
+)
+def test_probes_try_the_new_part_of_an_enlarged_range(present, unused):
+    assert RangeChange(ClusterRanges(tuple(present), (FIRST,)), ClusterRanges(("10.64.0.0/14",), (FIRST,))).unused_pods == unused
+
+
 def test_only_routes_that_a_new_range_would_hide_collide():
     assert not list(collisions([NEW, "10.64.0.0/15"], [OLD], {"10.0.0.0/8": "eth0", "10.64.1.0/24": "vxlan"}))
     assert "is a part of its route to 10.68.0.0/14 on tun0" in "".join(collisions([NEW], [OLD], {"10.68.0.0/14": "tun0"}))

@@ -44,9 +44,10 @@ class RangeChange:
         return _beyond(self.present.pods_in_use, self.wanted.pods)
 
     @property
-    def separate_pods(self) -> list[str]:
-        """The new ranges of pods that are not enlargements of present ones."""
-        return [cidr for cidr in self.new_pods if not overlapping(cidr, self.present.pods_in_use)]
+    def unused_pods(self) -> list[str]:
+        """The new ranges of pods. Of one that enlarges present ranges, only its largest new part."""
+        parts = (_largest_part_beside(cidr, self.present.pods_in_use) for cidr in self.new_pods)
+        return [part for part in parts if part]
 
     @property
     def new_services(self) -> list[str]:
@@ -84,6 +85,16 @@ def needs_other_ranges(node: Object, wanted: Sequence[str]) -> bool:
 
 def _beyond(ranges: Iterable[str], others: Sequence[str]) -> list[str]:
     return [cidr for cidr in ranges if not is_within(cidr, others)]
+
+
+def _largest_part_beside(cidr: str, taken: Sequence[str]) -> str:
+    """Return "" if the taken ranges fill it."""
+    parts = [cidr]
+    while parts:
+        if free := [part for part in parts if not overlapping(part, taken)]:
+            return free[0]
+        parts = [str(half) for part in _beyond(parts, taken) for half in ip_network(part).subnets()]
+    return ""
 
 
 def _canonical(cidrs: Iterable[str]) -> tuple[str, ...]:

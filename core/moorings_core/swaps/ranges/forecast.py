@@ -27,7 +27,7 @@ from . import refusals
 from .change import RangeChange, present_ranges, ranges_of
 from .mentions import mention_in
 from .renewal import outdated_pods
-from .service_ranges import cluster_ips, prefers_both
+from .service_ranges import FAMILIES, cluster_ips, prefers_both
 
 LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 POLICIES = (resources.NETWORK_POLICIES, *resources.CLUSTER_NETWORK_POLICIES)
@@ -48,6 +48,7 @@ async def forecast(client: Client, source: Choice, target: Choice) -> Forecast:
         *refusals.of_nodes(change, config, nodes),
         *refusals.of_platform(change, config, moves_pods=moves_pods),
         *_of_services(change, leaving),
+        *_of_headless(change, services),
         *await _of_servers(client, change),
     ]
     if obstacles:
@@ -87,6 +88,19 @@ def _of_services(change: RangeChange, leaving: Sequence[tuple[Object, str]]) -> 
     if bound:
         advice = "delete them, or set their ipFamilyPolicy to SingleStack where it is their second address"
         yield f"{refusals.SERVICES} would no longer contain the addresses of the Services {enumeration(bound)}: {advice}"
+
+
+def _of_headless(change: RangeChange, services: Sequence[Object]) -> Iterator[str]:
+    """They have no ClusterIP to lose, but the API would refuse every update of one that needs a former family."""
+    former = {FAMILIES[version] for version in versions_of(change.present.services) if version not in versions_of(change.wanted.services)}
+    bound = []
+    for service in services:
+        families = spec_of(service).get("ipFamilies") or []
+        needed = families[:1] if prefers_both(service) else families
+        if spec_of(service).get("selector") and not cluster_ips(service) and former.intersection(needed):
+            bound.append(str(ObjectName.of("Service", service)))
+    if bound:
+        yield f"the headless Services {enumeration(bound)} need {min(former)}: delete them, or create them again without that family"
 
 
 def _of_families(change: RangeChange, leaving: Sequence[tuple[Object, str]], services: Sequence[Object]) -> Forecast:

@@ -65,7 +65,7 @@ class RangeSteps(NetworkSteps):
         await self.on_nodes(run, Stage.CHECK, {MOVES_PODS: moves_pods, UNPROBED: Waiver.SKIP_PROBES in run.waivers})
         if problem := await host_routes.first_collision(run.client, change):
             raise SwapFailed(f"the leading server: {problem}")
-        tried = change.wanted.pods if moves_pods else change.separate_pods
+        tried = change.wanted.pods if moves_pods else change.unused_pods
         await run.remember(**{MOVES_PODS: moves_pods, TRIED_PODS: tried, NEW_SERVICES: change.new_services})
 
     async def prepare(self, run: SwapRun) -> None:
