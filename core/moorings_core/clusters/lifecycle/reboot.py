@@ -1,10 +1,6 @@
-"""`moorings cluster reboot`: one host at a time, each after a drain, and only while the rest of the cluster is well.
+"""`moorings cluster reboot`: one host at a time, each after a drain, and only while the rest of the cluster is well."""
 
-The ConfigMap RECORD has the hosts that are not done, each with the ID of its boot. A repeated command continues with those.
-"""
-
-from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -17,14 +13,13 @@ from moorings_core.base.terminal.progress import say, step
 from moorings_core.client import drain
 from moorings_core.client.http import HttpClient
 from moorings_core.client.paging import all_of
-from moorings_core.client.resources import CONFIG_MAPS, NODES
+from moorings_core.client.resources import NODES
 from moorings_core.client.rollout_health import RolloutHealth
 from moorings_core.config.cluster_map import NAMESPACE
-from moorings_core.ports.errors import NotFound
 from moorings_core.ports.losses import Loss, LossKind, Waiver, enumeration
 from moorings_core.ports.objects import annotation_of, name_of
 
-from . import apt, host_reboot, server_health
+from . import apt, host_reboot, reboot_record, server_health
 from .ceph import redundancy
 from .cloud_access import CloudAccess
 from .cluster_text import ClusterFile, has_own_etcd
@@ -36,7 +31,6 @@ from .ssh import ScriptFailed
 from .upgrade import installed_hosts
 from .verification import QUICK_CHECKS, verify
 
-RECORD = "moorings-reboot"
 UPGRADE_SECONDS = 3600.0
 WHILE_AWAY = (Waiver.ALLOW_STRANDING, Waiver.ALLOW_DATA_LOSS)
 """What a drain asks for to evict pods that wait for their node. `_step` has judged those already"""
@@ -70,17 +64,19 @@ class _Reboots:
         self._request = request
         self._hosts = by_name(hosts)
         self._boots: dict[str, str] = {}
-        """The hosts that are not done, in their order"""
+        """The hosts that are not done, in their order, as `reboot_record` has them"""
 
     async def plan(self) -> list[PlanStep]:
         if unknown := sorted(set(self._request.hosts) - self._hosts.keys()):
             raise Refused(f"the cluster has no host {unknown[0]}: it has {enumeration(sorted(self._hosts))}")
         await self._open_api()
-        recorded = {name: boot for name, boot in (await self._read_record()).items() if name in self._hosts}
-        boots = {host.name: host.facts.boot_id for host in await self._chosen(is_resumed=bool(recorded))} | recorded
+        record = await reboot_record.read(self._client, updates=self._request.updates)
+        recorded = {name: boot for name, boot in record.items() if name in self._hosts}
+        boots = {host.name: "" for host in await self._chosen(is_resumed=bool(recorded))} | recorded
         self._boots = dict(sorted(boots.items(), key=lambda item: self._turn(*item)))
         placement = await drain.read_placement(self._client)
-        notes = [f"an earlier command has left this to do; delete the ConfigMap {NAMESPACE}/{RECORD} to begin anew"] if recorded else []
+        advice = f"delete the ConfigMap {NAMESPACE}/{reboot_record.NAME} to begin anew"
+        notes = [f"an earlier command has left this to do; {advice}"] if recorded else []
         return [self._step(self._hosts[name], placement, notes if index == 0 else ()) for index, name in enumerate(self._boots)]
 
     async def run(self) -> None:
@@ -113,10 +109,10 @@ class _Reboots:
         """First a host that was left half done, then the servers. This machine comes last, because its reboot ends the command."""
         host = self._hosts[name]
         own = Path(host_reboot.BOOT_ID)
-        return host.facts.boot_id == boot, own.exists() and own.read_text().strip() == boot, not host.is_server, name
+        return not boot, own.exists() and own.read_text().strip() == host.facts.boot_id, not host.is_server, name
 
     def _has_rebooted(self, host: Host) -> bool:
-        return host.facts.boot_id != self._boots[host.name]
+        return self._boots[host.name] not in ("", host.facts.boot_id)
 
     def _step(self, host: Host, placement: Placement, notes: Sequence[str] = ()) -> PlanStep:
         subject = f"host {host.name}"
@@ -190,6 +186,8 @@ class _Reboots:
                 Plan(host.name, [self._step(host, placement)]).require_possible(f"{host.name} was not rebooted")
                 await self._drain(host.name)
             await self._await_ceph(f"{host.name} was not rebooted")  # an update or a drain can take long
+            self._boots[host.name] = host.facts.boot_id
+            await self._write_record()
             await host_reboot.request(host)
         except (drain.DrainRefused, ScriptFailed, StepFailed):
             await server_health.uncordon(self._client)
@@ -226,16 +224,5 @@ class _Reboots:
     async def _open_api(self) -> None:
         _, self._client = await self._session.open_api(servers_of(self._hosts.values())[0])
 
-    async def _read_record(self) -> Mapping[str, str]:
-        try:
-            return dict((await self._client.get(CONFIG_MAPS, RECORD, NAMESPACE)).get("data") or {})
-        except NotFound:
-            return {}
-
     async def _write_record(self) -> None:
-        if not self._boots:
-            with suppress(NotFound):
-                await self._client.delete(CONFIG_MAPS, RECORD, NAMESPACE)
-            return
-        record = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": RECORD, "namespace": NAMESPACE}, "data": self._boots}
-        await self._client.patch(CONFIG_MAPS, RECORD, NAMESPACE, record, type="apply")
+        await reboot_record.write(self._client, self._boots, updates=self._request.updates)
