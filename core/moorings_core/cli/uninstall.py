@@ -9,6 +9,7 @@ import click
 
 from moorings_core.base.command_errors import BadArgument
 from moorings_core.base.terminal.plan_review import announce_host
+from moorings_core.clusters.lifecycle.membership import CEPH_RECORD
 from moorings_core.clusters.uninstall import installed
 from moorings_core.clusters.uninstall.stages import Uninstallation
 from moorings_core.config.installation import Flags
@@ -50,6 +51,8 @@ def command(yes: bool, delete_data: bool, dry_run: bool, output: str, more: tupl
         click.echo(step)
     for path in work.kept():
         click.echo(f"kept {path}")
+    if os.path.exists(CEPH_RECORD):
+        click.echo("kept Ceph, its daemons and its keys: see docs/guides/ceph-on-hosts.md#a-former-host-returns")
 
 
 def _confirm(*, has_server: bool) -> None:

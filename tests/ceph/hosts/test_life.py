@@ -30,6 +30,10 @@ def hosts():
         yield hosts
 
 
+def lines_of(heading):
+    return GUIDE.read_text().partition(f"## {heading}")[2].split("```")[1].removeprefix("sh")
+
+
 def write_note(hosts):
     script = "head -c 20000000 /dev/urandom > /data/note; sync /data/note /data; md5sum < /data/note"
     hosts.note = hosts.kubectl(f"exec notes-0 -- sh -ec '{script}'")
@@ -142,8 +146,10 @@ def test_a_failed_disk_is_replaced(hosts):
 
 def test_a_host_whose_system_has_lost_cephs_files_gets_its_disk_back(hosts):
     before = {osd["uuid"] for osd in hosts.ceph("osd dump")["osds"]}
-    hosts.on("host-2", "cd /etc/systemd/system; systemctl disable --now $(cd multi-user.target.wants; ls ceph-*@*)")
-    hosts.on("host-2", "rm -r /var/lib/ceph /etc/ceph/* /etc/systemd/system/ceph-*.d")
+    hosts.on("host-2", lines_of("A former host returns").replace("moorings uninstall --yes", ""))
+    assert (
+        hosts.on("host-2", "find /etc/ceph /var/lib/ceph /etc/systemd/system/ceph* -type f; pgrep -l ceph-[mo]", check=False).stdout == ""
+    )
     assert f"take up {A}, which has this Ceph's data" in hosts.says("apply")
     assert {osd["uuid"] for osd in hosts.ceph("osd dump")["osds"] if osd["up"]} == before
     hosts.wait_until_well()
@@ -166,8 +172,12 @@ def test_the_guide_saves_the_data_of_the_last_host(hosts):
     hosts.says("cluster delete --yes")
     for host, disk in (("host-2", A), ("host-4", B)):
         hosts.on(host, f"rm -rf /var/lib/ceph/*/* /etc/ceph/* /etc/systemd/system/ceph-*.d; wipefs --all {disk}")
+    hosts.write("/etc/ceph/moorings.json", hosts.on("host-1", "cat /etc/ceph/moorings.json").stdout, "host-2")
+    hosts.write("/etc/ceph/ceph.client.admin.keyring", "[client.admin]\nkey = another\n", "host-2")
+    assert "keys of host-1 and of host-2 differ" in hosts.says("cluster restore /mnt/outside/last.backup", code=2)
+    hosts.on("host-2", "rm /etc/ceph/*")
     assert "only host-1 has a monitor of Ceph" in hosts.says("cluster restore /mnt/outside/last.backup", code=2)
-    lines = GUIDE.read_text().partition("## Two hosts are lost")[2].split("```")[1].removeprefix("sh")
+    lines = lines_of("Two hosts are lost")
     hosts.on("host-1", lines.replace("LAST", "host-1").replace("LOST1", "host-2").replace("LOST2", "host-4"))
     hosts.says("cluster restore /mnt/outside/last.backup")
     hosts.says("apply")

@@ -217,3 +217,9 @@ def test_the_watch_reports_what_endangers_data():
     )
     assert "1 of 3 OSDs are down" in problem(status(up=2))
     assert problem(status(MON_DISK_LOW={}), ["host-2"]).startswith("disks are down on host-2; mon_disk_low; see")
+
+
+def test_hosts_of_a_ceph_from_before_a_restore_are_told_by_their_key():
+    states = {"a": HostState(key_digest="new"), "b": HostState(key_digest="new"), "blank": HostState()}
+    assert checks.mixed_foundings(states) == ""
+    assert "keys of a, b and of old differ" in checks.mixed_foundings(states | {"old": HostState(key_digest="former")})

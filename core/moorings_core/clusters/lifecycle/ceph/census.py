@@ -116,6 +116,9 @@ class CephCensus:
         return any(runs for state in states for daemon, runs in state.daemons.items() if daemon.kind == "mon")
 
     def _obstacles(self) -> Iterator[str]:
+        if mixture := checks.mixed_foundings({host.name: state for host, state in self.hosts.items() if self.is_ours(host)}):
+            yield mixture
+            return
         if not self.is_wanted:
             return
         if outdated := [host.name for host in self.census.hosts if host.is_installed and host.facts.current.startswith(WITHOUT_CEPH)]:

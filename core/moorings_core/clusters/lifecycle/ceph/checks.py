@@ -1,9 +1,10 @@
-"""The preflight of one host for Ceph. Each message says what to do. Pure.
+"""The preflight of hosts for Ceph. Each message says what to do. Pure.
 
 Source of the memory: Ceph's "Hardware Recommendations", and the least osd_memory_target that it accepts (896 MiB).
 """
 
-from collections.abc import Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
 
 from moorings_core.base.terminal.plans import counted
 from moorings_core.clusters.lifecycle.hosts import Host
@@ -19,6 +20,7 @@ LEAST_TARGET = 1 << 30
 CEPHS_TARGET = 4 << 30
 MONITOR_PORTS = ("TCP 3300", "TCP 6789")
 PORTS = "TCP 3300, 6789 and 6800 to 7568"
+RETURNED_HOST = "see docs/guides/ceph-on-hosts.md#a-former-host-returns"
 
 
 def obstacles(host: Host, state: HostState, slots: Sequence[Slot], uid: str) -> Iterator[str]:
@@ -38,6 +40,19 @@ def obstacles(host: Host, state: HostState, slots: Sequence[Slot], uid: str) -> 
         yield f"it has {amounts} for Ceph with {counted(len(slots), 'disk')}: add memory, or give it fewer disks"
     if slots and not state.has_monitor and (taken := [port for port in MONITOR_PORTS if port in host.facts.ports]):
         yield f"ports that Ceph needs are in use ({', '.join(taken)}): find the program with `ss -lntp` and remove it"
+
+
+def mixed_foundings(states: Mapping[str, HostState]) -> str:
+    """Return why some hosts of one cluster, by name, don't have the same Ceph, or ""."""
+    groups = defaultdict(list)
+    for name, state in sorted(states.items()):
+        if state.key_digest:
+            groups[state.key_digest].append(name)
+    if len(groups) < 2:
+        return ""
+    names = " and of ".join(", ".join(group) for group in groups.values())
+    advice = f"take the former one's hosts out of the file, or clear them if you don't need its data ({RETURNED_HOST})"
+    return f"the administrator's keys of {names} differ, so a restore has founded Ceph again without some of them: {advice}"
 
 
 def warnings(host: Host, state: HostState, slots: Sequence[Slot]) -> Iterator[str]:

@@ -25,6 +25,7 @@ row memory "$(awk '$1 == "MemTotal:" {{print $2}}' /proc/meminfo)"
 for file in {CEPH_RECORD} {CONFIGURATION} {ADMIN_KEYRING} {own_ceph.HEALTH_KEYRING} {" ".join(OF_DAEMONS)}; do
   test -e $file && row file $(sha256sum $file)
 done
+test -e {ADMIN_KEYRING} && row key "$(sed -n 's/^[[:space:]]*key *= *//p' {ADMIN_KEYRING} | sha256sum)"
 for directory in {DATA}/????????-????-*; do test -d "$directory" && row file - "$directory"; done
 for kind in {" ".join(KINDS)}; do
   for directory in {DATA}/$kind/ceph-*; do
@@ -106,6 +107,8 @@ class HostState:
     daemons: Mapping[Daemon, bool] = field(default_factory=dict)
     osds: Sequence[LocalOsd] = ()
     disks: Sequence[Disk] = ()
+    key_digest: str = ""
+    """Of the administrator's key. A Ceph that a restore has founded anew has the former one's fsid, but another key"""
 
     @property
     def has_monitor(self) -> bool:
@@ -129,7 +132,7 @@ async def read_host_state(host: Host) -> HostState:
 
 def parse(output: str) -> HostState:
     """Read the script's output. Raises ValueError, LookupError, TypeError."""
-    rows: dict[str, list[list[str]]] = {kind: [] for kind in ("memory", "file", "daemon", "osd", "disk")}
+    rows: dict[str, list[list[str]]] = {kind: [] for kind in ("memory", "file", "key", "daemon", "osd", "disk")}
     for line in output.splitlines():
         kind, *fields = line.removesuffix("\t").split("\t")
         rows[kind].append(fields)
@@ -140,6 +143,7 @@ def parse(output: str) -> HostState:
         daemons={Daemon(kind, name): bool(runs) for kind, name, runs in rows["daemon"]},
         osds=[_osd(*fields) for fields in rows["osd"]],
         disks=[_disk(*fields) for fields in rows["disk"]],
+        key_digest="".join(digest for [digest] in rows["key"]),
     )
 
 
