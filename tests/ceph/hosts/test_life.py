@@ -147,9 +147,8 @@ def test_a_failed_disk_is_replaced(hosts):
 def test_a_host_whose_system_has_lost_cephs_files_gets_its_disk_back(hosts):
     before = {osd["uuid"] for osd in hosts.ceph("osd dump")["osds"]}
     hosts.on("host-2", lines_of("A former host returns").replace("moorings uninstall --yes", ""))
-    assert (
-        hosts.on("host-2", "find /etc/ceph /var/lib/ceph /etc/systemd/system/ceph* -type f; pgrep -l ceph-[mo]", check=False).stdout == ""
-    )
+    left = hosts.on("host-2", "find /etc/ceph /var/lib/ceph /etc/systemd/system/ceph* -type f; pgrep -l ceph-[mo]", check=False)
+    assert left.stdout == ""
     assert f"take up {A}, which has this Ceph's data" in hosts.says("apply")
     assert {osd["uuid"] for osd in hosts.ceph("osd dump")["osds"] if osd["up"]} == before
     hosts.wait_until_well()

@@ -12,9 +12,11 @@ label() {{ read_block "$@" | tr -c '[:print:]' ' '; }}
 # has_label DEVICE UUID [BLOCK]
 has_label() {{ case $(label "$1" "${{3:-0}}") in "{LABEL} $2 "*) return 0 ;; esac; return 1; }}
 
-# find_disk UUID PATH: prints the device with an OSD's label. Volumes of pods are left out: they hang while Ceph is away.
+# find_disk UUID PATH: prints the device with an OSD's label. Pods' volumes and what lies on them hang while Ceph is away.
 find_disk() {{
-  for candidate in "$2" /dev/disk/by-id/* $(lsblk -nrpo NAME | grep -vE '^/dev/(loop|nbd|rbd|sr|fd|z?ram)'); do
+  own_disks=$(lsblk -dnrpo NAME | grep -vE '^/dev/(loop|nbd|rbd|sr|fd|z?ram)' | xargs -r lsblk -nrpo NAME) || true
+  for candidate in "$2" /dev/disk/by-id/* $own_disks; do
+    case $candidate in "$2") ;; /dev/disk/by-id/dm-*) continue ;; esac
     if test -b "$candidate" && has_label "$candidate" "$1"; then readlink -f "$candidate"; return 0; fi
   done
   return 1
