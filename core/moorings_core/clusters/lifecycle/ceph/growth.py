@@ -16,7 +16,7 @@ from moorings_core.ports.losses import enumeration
 from moorings_core.swaps.choice import config_of
 from moorings_core.swaps.stored_file import read_file
 
-from . import checks, daemons, host_files, osds, recipes
+from . import checks, daemons, full_disks, host_files, osds, recipes
 from .admin import LIMITED, Delay
 from .census import LOST_MONITORS, CephCensus
 from .cluster_state import BYTES_PER_WEIGHT, ClusterState
@@ -83,9 +83,12 @@ class CephGrowth:
             await self._await_quorum()
         await self._share_keys()
         await self._move_monitors()
+        has_new_disks = any(slot.use is Use.NEW for slots in ceph.slots.values() for slot in slots)
         await for_all("starting Ceph's daemons", by_name(ceph.slots), self._converge)
         await ceph.read()
         await ceph.admin.wait(self._missing_osds, self._seconds, "Ceph's disks are not ready")
+        if has_new_disks:
+            await full_disks.relieve(ceph.admin, self._seconds)
         with step("Ceph's pools and users"):
             self._keys = await self._demand.provide(ceph.admin, self._state, self._seconds)
 
