@@ -31,6 +31,8 @@ STORAGE = [
     {"name": "safe", "backend": "ceph", "default": True, "parameters": USERSPACE},
     {"name": "shared", "backend": "cephfs", "parameters": USERSPACE},
 ]
+BACKUPS = {"to": "/var/backups/moorings"}
+"""Without any, `cluster status` fails"""
 STEPS = Restriction(
     only=("kill", "freeze", "partition", "own"),
     skip=("kill-server", "kill-containerd", "freeze-server", "freeze-agent", "freeze-containerd"),
@@ -52,7 +54,7 @@ def make_lab(scratch, name):
         lab = Cluster(name)
         lab.moorings("up", name, "--like", "metal", "-f", str(file), timeout=START_SECONDS)
         client = Metal(lab, Path(sys.executable).parent)
-        client.describe(HOSTS, storage=STORAGE, server={"address": find_lab(name).layout.address(9)})
+        client.describe(HOSTS, storage=STORAGE, server={"address": find_lab(name).layout.address(9), "backups": BACKUPS})
         client.moorings("cluster create --no-check --write-kubeconfig /root/kubeconfig")
         lab.kubeconfig.touch(0o600)
         lab.kubeconfig.write_text(client.on("client", "cat /root/kubeconfig").stdout)
