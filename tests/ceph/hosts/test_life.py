@@ -179,7 +179,6 @@ def test_the_guide_saves_the_data_of_the_last_host(hosts):
     lines = lines_of("Two hosts are lost")
     hosts.on("host-1", lines.replace("LAST", "host-1").replace("LOST1", "host-2").replace("LOST2", "host-4"))
     hosts.says("cluster restore /mnt/outside/last.backup")
-    hosts.says("apply")
     assert hosts.osds() == ["host-1", "host-2", "host-4"]
     assert_note_is_whole(hosts)
 
