@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from functools import partial
+from http import HTTPStatus
 from pathlib import Path
 
 import yaml
 
 from moorings_core.base.threads import in_thread
+from moorings_core.client.admin_client import connected
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.clusters.keys.certificates import ADMIN
 from moorings_core.clusters.lifecycle.api_access import ApiAccess
@@ -17,6 +19,7 @@ from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
 from moorings_core.clusters.lifecycle.copy_identity import is_copy_of, new_copy_uid
 from moorings_core.clusters.lifecycle.errors import Refused
 from moorings_core.clusters.lifecycle.session import Options, open_session
+from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Key, uid_of
 
 from .archive import Archive
@@ -57,6 +60,17 @@ async def find_original(archive: Archive, url: str, directory: Path) -> str:
     access = ApiAccess(kubeconfig, directory / "original.kubeconfig")
     access.write(access.kubeconfig, url)
     return url if await access.answers() else ""
+
+
+async def is_serving(archive: Archive, url: str, directory: Path) -> bool:
+    """Whether the server at the original's URL may still serve. One that has lost etcd's majority answers, but is not ready."""
+    access = ApiAccess(archive.keys[ADMIN].decode(), directory / "original.kubeconfig")
+    access.write(access.kubeconfig, url)
+    try:
+        response = await connected(access.kubeconfig, lambda client: client.raw("GET", "/readyz"))
+    except (ApiError, OSError):
+        return True
+    return response.status != HTTPStatus.INTERNAL_SERVER_ERROR
 
 
 def lineage_of(archive: Archive) -> str:

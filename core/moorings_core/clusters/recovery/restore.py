@@ -7,6 +7,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
+from urllib.parse import urlsplit
 
 from moorings_core.base.component_helpers.workload_health import Baseline
 from moorings_core.base.terminal.plan_review import Review
@@ -119,11 +120,23 @@ class Restore:
             self._is_continued = True
             return [*await growth.plan(), continuation(await read_journal(growth.client), self._archive)]
         steps = self._former_stores()
-        if growth.client is None and self._identity.original_url and not self._identity.is_copy:
+        if growth.client is None and await self._does_original_run():
             refusal = "the file has some of its machines: stop the original, or give a copy its own"
             steps.append(PlanStep("original cluster", f"still answers at {self._identity.original_url}", Method.KEEP, refusals=[refusal]))
         result = await self._rewrite(await Archive.open(self._source.store), growth.ceph.completed(session.file.text))
         return [*steps, *await growth.plan(), *result.steps, *claim_steps(result.waiting, self._source)]
+
+    async def _does_original_run(self) -> bool:
+        """A survivor without etcd's majority is what the restore replaces."""
+        url = self._identity.original_url
+        if not url or self._identity.is_copy:
+            return False
+        session = self._session
+        servers = ServerSet.of(session.config, session.uid, self._growth.hosts, self._growth.outsiders)
+        is_of_survivor = urlsplit(url).hostname in {session.config.server.address, *(host.addresses[0] for host in servers.holders)}
+        if is_of_survivor and is_own_etcd(servers.store) and not servers.is_majority(servers.members):
+            return await original.is_serving(self._archive, url, session.directory)
+        return True
 
     def _former_stores(self) -> list[PlanStep]:
         """A store that could run again is newer than the backup. One on which no server has been ready is an interrupted restore's."""
