@@ -66,7 +66,10 @@ def _overlaps(path: str, new: Sequence[str], users: str, taken: Sequence[str]) -
 
 def of_nodes(change: RangeChange, config: ClusterConfig, nodes: Sequence[Object]) -> Iterator[str]:
     """Yield what keeps the nodes from following. config: with the wanted ranges."""
-    if foreign := [name_of(node) for node in nodes if not has_agent(node)]:
+    foreign = [name_of(node) for node in nodes if not has_agent(node)]
+    if foreign and len(foreign) == len(nodes):
+        yield "the nodes run upstream's kubelet, whose ranges never change: that takes a new cluster"
+    elif foreign:
         yield f"no agent of moorings runs on {some(foreign)}, and other kubelets don't follow a change of the ranges: remove these nodes"
     if earlier := [name_of(node) for node in nodes if has_agent(node) and not _follows_ranges(node)]:
         yield f"the agents of {some(earlier)} are of an earlier release, which can't change ranges: upgrade them first"
