@@ -178,6 +178,7 @@ RELEASE = (
     Suite("upgrades", "examples", "upgrades/test_released_examples.py", minutes=45, uses_proxy=True),
     Suite("ceph-on-hosts", "life", "ceph/hosts/test_life.py", minutes=45, setup="ceph"),
     Suite("ceph-on-hosts", "drill", "ceph/hosts/test_drill.py", minutes=60),
+    Suite("ceph-on-hosts", "disaster", "ceph/hosts/test_disaster.py", minutes=35),
     Suite("faults", "matrix", command=FAULTS, parts=10),
     Suite("harms", "plans", command=HARMS, parts=HARM_SAMPLES),
     Suite("explore", "proof", command="python -m tests.explore_proof --jobs 2", minutes=240),

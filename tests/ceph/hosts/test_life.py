@@ -164,25 +164,6 @@ def test_delete_keeps_the_data_and_a_restore_adopts_it(hosts):
     assert_note_is_whole(hosts)
 
 
-def test_the_guide_saves_the_data_of_the_last_host(hosts):
-    hosts.on("host-1", "moorings backup /mnt/outside/last.backup")
-    write_note(hosts)
-    hosts.wait_until_well()
-    hosts.says("cluster delete --yes")
-    for host, disk in (("host-2", A), ("host-4", B)):
-        hosts.on(host, f"rm -rf /var/lib/ceph/*/* /etc/ceph/* /etc/systemd/system/ceph-*.d; wipefs --all {disk}")
-    hosts.write("/etc/ceph/moorings.json", hosts.on("host-1", "cat /etc/ceph/moorings.json").stdout, "host-2")
-    hosts.write("/etc/ceph/ceph.client.admin.keyring", "[client.admin]\nkey = another\n", "host-2")
-    assert "keys of host-1 and of host-2 differ" in hosts.says("cluster restore /mnt/outside/last.backup", code=2)
-    hosts.on("host-2", "rm /etc/ceph/*")
-    assert "only host-1 has a monitor of Ceph" in hosts.says("cluster restore /mnt/outside/last.backup", code=2)
-    lines = lines_of("Two hosts are lost")
-    hosts.on("host-1", lines.replace("LAST", "host-1").replace("LOST1", "host-2").replace("LOST2", "host-4"))
-    hosts.says("cluster restore /mnt/outside/last.backup")
-    assert hosts.osds() == ["host-1", "host-2", "host-4"]
-    assert_note_is_whole(hosts)
-
-
 def test_delete_data_leaves_empty_disks_and_no_file(hosts):
     hosts.says("cluster delete --yes")
     assert "no host has any part of the cluster" in hosts.says("cluster delete --yes --delete-data")
