@@ -7,11 +7,7 @@ from .test_life import NOTES, THREE, assert_note_is_whole, lines_of, write_note
 
 pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.full_setup, pytest.mark.timeout(1800)]
 RESTORE = "cluster restore /mnt/outside/objects.backup --no-check"
-REINSTALL = f"""
-systemctl disable --now moorings-etcd
-rm -rf /opt/moorings /usr/local/bin/moorings /var/lib/moorings-etcd /etc/systemd/system/moorings-etcd.service
-wipefs --all {A}
-"""
+REINSTALL = f"rm -rf /opt/moorings /usr/local/bin/moorings; wipefs --all {A}"
 
 
 def test_the_last_host_goes_on_with_two_blank_ones():
