@@ -1,4 +1,4 @@
-"""Creates and GETs with a service account's token, against kube-apiserver with etcd, or with --release against release 0.3.0.
+"""Creates and GETs with a service account's token, against kube-apiserver with etcd, or with --release against the latest release.
 
 Both servers are up throughout and take turns. moorings runs its controllers and scheduler too, as it does by default.
 The account has a Role, so each request passes token authentication, RBAC, and priority and fairness.
@@ -59,13 +59,13 @@ class Client:
 def main() -> None:
     """Measure and print."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--release", action="store_true", help=f"compare with release {release.THIRD}")
+    parser.add_argument("--release", action="store_true", help=f"compare with release {release.LATEST}")
     given = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder, moorings(Path(folder, "ours"), lab=PROFILE) as ours:
         if given.release:
-            python = release.python(release.THIRD)
+            python = release.python(release.LATEST)
             with moorings(Path(folder, "theirs"), lab=PROFILE, python=python) as theirs:
-                _measure(ours, theirs, release.label(release.THIRD), gets_budget=">= 0.9 x", creates_budget=">= 0.9 x")
+                _measure(ours, theirs, release.label(release.LATEST), gets_budget=">= 0.9 x", creates_budget=">= 0.9 x")
         else:
             with upstream(Path(folder, "theirs"), api_only=True) as theirs:
                 _measure(ours, theirs, "kube-apiserver with etcd", gets_budget=">= 3 x", creates_budget=">= 2 x")

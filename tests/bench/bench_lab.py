@@ -1,4 +1,4 @@
-"""A lab from `moorings up` to an answer across nodes, then a pod's start, memory and `moorings down`, against release 0.3.0.
+"""A lab from `moorings up` to an answer across nodes, then a pod's start, memory and `moorings down`, against the latest release.
 
 CPU time is that of the commands and of the lab's cgroup. Each side's first lab is a warm-up: it fills the caches of images and bytecode.
 """
@@ -26,7 +26,7 @@ from . import bench_pods
 from .bench_lab_start import cpu_of_cgroup, cpu_of_commands
 from .rounds import alternate, compare
 
-PEER = release.label(release.THIRD)
+PEER = release.label(release.LATEST)
 SERVE = "echo here > /index.html; exec httpd -f -p 80 -h /"
 SERIAL_PODS = 5
 FIGURES = (
@@ -53,7 +53,7 @@ class Round:
 
 def main() -> None:
     """Measure and print."""
-    environments = {"moorings": Path(sys.prefix), PEER: release.install(release.THIRD)}
+    environments = {"moorings": Path(sys.prefix), PEER: release.install(release.LATEST)}
     sides = {side: partial(measure, release.command(environment)) for side, environment in environments.items()}
     alternate(sides, rounds=1)
     own, other = alternate(sides).values()

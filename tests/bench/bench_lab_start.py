@@ -1,4 +1,4 @@
-"""`moorings up` of the default lab against release 0.3.0, and of the example two-racks against that: medians of alternating runs.
+"""`moorings up` of the default lab against the latest release, and of the example two-racks against that: medians of alternating runs.
 
 `python -m tests.bench.bench_lab_start [ROUNDS]`. CPU time is that of the command and of the lab's cgroup; other load changes it little.
 `up` returns when the routers have converged, and for two-racks also waits for the workloads of its manifests.
@@ -21,7 +21,7 @@ from tests.upgrades import release
 from .report import figure
 
 ROUNDS = 7
-RELEASED = f"default lab of {release.THIRD}"
+RELEASED = f"default lab of {release.LATEST}"
 BUDGETS = {"default lab": "<= 1", "two racks": "<= 3"}
 
 
@@ -36,7 +36,7 @@ def main() -> None:
     """Measure and print. The first round is left out: it fills the caches of images and bytecode."""
     ours = release.command(Path(sys.prefix))
     labs = {
-        RELEASED: (release.command(release.install(release.THIRD)), []),
+        RELEASED: (release.command(release.install(release.LATEST)), []),
         "default lab": (ours, []),
         "two racks": (ours, ["-f", "two-racks"]),
     }

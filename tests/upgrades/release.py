@@ -15,6 +15,7 @@ ROOT = Path(__file__).parents[2]
 COMMIT = "94d2a0b"
 SECOND = "06c70b10"
 THIRD = "700cb9c1"
+LATEST = RELEASES[-1].commit
 FOR_LINUX_7 = {
     "cni/moorings_cni/policy/layout.py": "meta priority . meta l4proto . th dport @$D_range$V goto done",
     "proxy/moorings_proxy/layout.py": "daddr . meta l4proto . th dport . $FAMILY saddr != @fw drop",
