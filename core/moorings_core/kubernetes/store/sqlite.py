@@ -40,7 +40,7 @@ from .sqlite_connections import FULL, SqliteConnections
 from .sqlite_writer import STATEMENT_ROWS, Job, SqliteWriter, insert
 from .watchers import Watchers, event_of
 
-MAX_GATHERED = 16
+MAX_GATHERED = 32
 """How many writes the event loop gathers at most before the thread gets them"""
 CLOSE_TIMEOUT = 10.0
 STATEMENTS_KEPT = 2 * STATEMENT_ROWS + 16
