@@ -82,7 +82,10 @@ class Server:
         self._calls.add(task)
         try:
             async with asyncio.timeout(PATIENCE):
-                environment, stdin = parse(await _read(reader))
+                request = await _read(reader)
+                if not request:  # a client that only checks whether the server listens
+                    return
+                environment, stdin = parse(request)
                 code, out = await self._answer(environment, stdin)
                 if (command := environment.get("CNI_COMMAND")) in COUNTED_COMMANDS:
                     calls[str(command), code == 0] += 1

@@ -215,6 +215,7 @@ class Node:
         })  # fmt: skip
 
     def start(self, wait: bool = True) -> "Node":
+        self.run_dir.mkdir(parents=True, exist_ok=True)  # as the agent does
         started = threading.Event()
         self.failure: BaseException | None = None
 
