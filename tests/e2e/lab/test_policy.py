@@ -97,7 +97,7 @@ def test_trace_shows_the_deciding_policies_and_their_counters(lab, namespace):
     assert f"entering {namespace}/server: allowed: allowed by {namespace}/clients-reach-servers" in allowed.stdout
     entering = allowed.stdout.split("entering")[1].splitlines()
     (line,) = (line for line in entering if line.strip().startswith(f"{namespace}/clients-reach-servers:"))
-    assert int(line.split()[1]) >= 3, "a handshake and a question"
+    assert int(line.split()[1]) >= 1, "a connection is judged at its first packet"
     denied = trace(lab, namespace, "stranger", client.address, "8080")
     assert denied.returncode == 1
     assert f"leaving {namespace}/stranger: denied: isolated by {namespace}/clients-reach-servers, {namespace}/deny" in denied.stdout

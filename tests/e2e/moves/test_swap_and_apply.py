@@ -65,7 +65,7 @@ def test_a_class_goes_from_hostpath_to_btrfs_by_the_verb_and_to_image_by_one_lin
     file.write_text(LAST.replace("routed", "routed, nodePrefix: 25") + NODES)
     refused = lab.moorings("apply", "-f", str(file), check=False)
     assert (refused.returncode, state(db)[1]) == (1, ["btrfs", "btrfs"])
-    assert "24 -> 25  refused" in refused.stdout
+    assert "network.nodePrefix 24 -> 25 refused" in " ".join(refused.stdout.split())
     assert "nodes and pods have their addresses from it" in refused.stdout
     file.write_text(LAST + NODES)
     planned = lab.moorings("apply", "-f", str(file), "--dry-run").stdout
