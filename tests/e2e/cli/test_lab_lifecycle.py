@@ -122,7 +122,7 @@ def test_the_machine_s_own_namespace_gets_one_link_and_nothing_else(small):
 def test_up_refuses_an_incompatible_cluster_file_for_an_existing_lab(small):
     name, file = small
     up(name, file)
-    file.write_text(SMALL + "services: {CIDRs: [10.97.0.0/16]}\n")
+    file.write_text(SMALL + "services: {dns: {domain: other.local}}\n")
     refused = run([*MOORINGS, "up", "-f", str(file), "--name", name], check=False)
     assert refused.returncode == 1
     assert "services" in refused.stderr
