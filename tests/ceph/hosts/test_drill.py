@@ -7,7 +7,7 @@ import pytest
 
 from moorings_labs.lab import find_lab
 from moorings_labs.lifecycle import lab_lifecycle
-from tests.e2e.clusters.test_host_outages import SYSTEMCTL, Firmware
+from tests.e2e.clusters.firmware import Firmware
 
 from .site import BACKUPS, HOSTS, PATIENCE, STORAGE, A, B, site
 from .writers import Database, SharedVolume
@@ -136,10 +136,7 @@ def test_all_hosts_lose_power_at_once(hosts, database, shared):
 
 def test_all_hosts_reboot(hosts, database, shared):
     firmware = Firmware(hosts)
-    for host in hosts.servers:
-        hosts.write("/usr/local/bin/systemctl", SYSTEMCTL, host)
-        hosts.on(host, "chmod +x /usr/local/bin/systemctl")
-        firmware.watch(host)
+    firmware.install(hosts.servers)
     output = hosts.says("cluster reboot")
     assert "one of Ceph's three copies" in output
     assert firmware.order == hosts.servers

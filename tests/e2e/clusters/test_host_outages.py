@@ -1,17 +1,16 @@
-"""Three servers share an address, and are rebooted. A lab's hosts can't reboot themselves, so `Firmware` switches them off and on."""
+"""Three servers share an address, and are rebooted."""
 
-import threading
 import time
 
 import pytest
 
 from moorings_labs.image.image_archive import DEMO
 
+from .firmware import Firmware
 from .metal import metal
 
 pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.timeout(2400)]
 HOSTS = ("host-1", "host-2", "host-3")
-SYSTEMCTL = '#!/bin/sh\ntest "$1" = reboot || exec /usr/bin/systemctl "$@"\necho > /run/firmware\n'
 SLEEP = "[sh, -c, 'trap exit TERM; date +%s >> /data/starts; sleep 3600 & wait']"
 WORKLOADS = f"""
 apiVersion: apps/v1
@@ -40,29 +39,6 @@ rm -rf /etc/apt/sources.list.d/*; echo 'deb [trusted=yes] file:/srv/repository .
 """
 
 
-class Firmware:
-    """order: the hosts that have asked for a reboot. broken: those that stay off."""
-
-    def __init__(self, hosts):
-        self.hosts, self.order, self.broken = hosts, [], set()
-
-    def watch(self, host):
-        self.hosts.on(host, "mkfifo /run/firmware")
-        threading.Thread(target=self._serve, args=(host,), daemon=True).start()
-
-    def _serve(self, host):
-        if self.hosts.on(host, "read request < /run/firmware", check=False, timeout=2400).returncode == 0:
-            self.order.append(host)
-            self.hosts.on(host, "/usr/bin/systemctl halt; sync")
-            self.hosts.lab.moorings("node", "poweroff", f"{self.hosts.lab.name}/{host}")
-            if host not in self.broken:
-                self.start(host)
-
-    def start(self, host):
-        self.hosts.lab.moorings("node", "start", f"{self.hosts.lab.name}/{host}")
-        self.watch(host)
-
-
 def describe(hosts, address):
     hosts.describe([{"address": host, "roles": ["server", "node"]} for host in HOSTS], server={"address": address})
 
@@ -75,10 +51,7 @@ def hosts():
         describe(hosts, hosts.shared)
         hosts.moorings("cluster create --no-check")
         hosts.firmware = Firmware(hosts)
-        for host in HOSTS:
-            hosts.write("/usr/local/bin/systemctl", SYSTEMCTL, host)
-            hosts.on(host, "chmod +x /usr/local/bin/systemctl")
-            hosts.firmware.watch(host)
+        hosts.firmware.install(HOSTS)
         hosts.write("/root/db.yaml", WORKLOADS, "host-1")
         hosts.kubectl("apply -f /root/db.yaml")
         hosts.kubectl(f"create deployment web --image={DEMO} --replicas=2 -- sh -c 'trap exit TERM; sleep 3600 & wait'")
