@@ -5,10 +5,11 @@ cover the time after a reboot in which there are no such routes. They are part o
 """
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from ipaddress import ip_network
 
 from moorings_core.kernel.rtnetlink.monitor import IS_POD_LINK, POD_LINKS
+from moorings_core.ports.ranges import overlapping
 
 from . import egress_rules
 
@@ -92,6 +93,19 @@ def guard_of(own: Sequence[str], cluster: Sequence[str], exclusive: Sequence[str
     pod_cidrs = [ip_network(cidr, strict=False) for cidr in cluster]
     in_use = [str(pods) for pods in pod_cidrs if any(pods.overlaps(ip_network(cidr)) for cidr in own)]
     return Guard(tuple(own), tuple(exclusive), tuple(cidr for cidr in in_use if cidr not in exclusive), tuple(exempt))
+
+
+def with_vacant_ranges(guard: Guard, vacant: Sequence[str], nodes: Sequence[str], unmasqueraded: Sequence[str]) -> Guard:
+    """Extend a guard to ranges in which this node may have no part. Without a route there, packets would take the default route."""
+    further = [cidr for cidr in dict.fromkeys(vacant) if cidr not in (*guard.exclusive, *guard.shared)]
+    exempt = other_machines(further, unmasqueraded)
+    shared = [cidr for cidr in further if overlapping(cidr, [*nodes, *exempt])]
+    return replace(
+        guard,
+        exclusive=(*guard.exclusive, *(cidr for cidr in further if cidr not in shared)),
+        shared=(*guard.shared, *shared),
+        exempt=tuple(dict.fromkeys((*guard.exempt, *exempt))),
+    )
 
 
 def _family(cidr: str) -> str:

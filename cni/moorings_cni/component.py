@@ -5,6 +5,7 @@ and nftables elements out. Which transport carries traffic to other nodes is dec
 """
 
 import asyncio
+import time
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -34,7 +35,7 @@ from moorings_core.ports.ranges import fits, standby_ranges, versions_of
 from moorings_core.ports.simulation import REAL_NODES
 
 from . import firewall_watch, gateway_address, guest_agent_routes, install, nat_report, routes, tunnel_device, uplink, wireguard_links
-from .cleartext_guard import Guard, guard_of, other_machines
+from .cleartext_guard import Guard, guard_of, other_machines, with_vacant_ranges
 from .egress_controller import TOPIC as EGRESS_TOPIC
 from .egress_controller import EgressController
 from .flows.flow_log import FlowLog
@@ -376,9 +377,15 @@ class CniComponent:
         in_use = (sends | configured) if self._is_configured else (sends or configured)
         if in_use != {"wireguard"} or self._is_shared:
             return None
-        exempt = other_machines(self._configs[0].pod_cidrs, self._parameters.get("noMasquerade", ()))
+        unmasqueraded = self._parameters.get("noMasquerade", ())
+        exempt = other_machines(self._configs[0].pod_cidrs, unmasqueraded)
         exclusive = self._peers.of_nodes.ranges_of_pods_only(self._known_ranges(cidrs), [*self._context.addresses, *exempt])
-        return guard_of(cidrs, self._configs[0].pod_cidrs, exclusive, exempt)
+        guard = guard_of(cidrs, self._configs[0].pod_cidrs, exclusive, exempt)
+        ranges = self._context.ranges.current
+        vacant = (*ranges.standby_pods, *(each.cidr for each in ranges.retired_at(time.time()))) if ranges else ()
+        if not vacant:
+            return guard
+        return with_vacant_ranges(guard, vacant, [*self._peers.of_nodes, *self._context.addresses], unmasqueraded)
 
     def _zones(self, cidrs: Sequence[str], addresses: Sequence[str]) -> Zones:
         barred = () if self._parameters.get("cloudMetadata") else METADATA

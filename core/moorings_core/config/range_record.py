@@ -7,15 +7,18 @@ It outlasts a swap that fails, so pods in the ranges of both sides stay connecte
 import json
 import re
 from collections.abc import Sequence
-from dataclasses import asdict, fields, replace
+from dataclasses import asdict, replace
 from functools import lru_cache
 from ipaddress import ip_network
 
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object, annotation_of
-from moorings_core.ports.ranges import ClusterRanges, first_of_each_family
+from moorings_core.ports.ranges import ClusterRanges, RetiredRange, first_of_each_family
 
 RECORD = "moorings.dev/ranges"
+RECORD_FIELDS = ("pods", "services", "standby_pods", "offered", "offered_to")
+RETIRED = "moorings.dev/retired-pod-ranges"
+"""A second annotation, so that users can remove it"""
 DEFAULT_SERVICE_CIDR = "kubernetes"
 FROM_FILE = "moorings.dev/from-cluster-file"
 """The label of the ServiceCIDRs for further ranges of services.CIDRs"""
@@ -23,8 +26,9 @@ FROM_FILE = "moorings.dev/from-cluster-file"
 
 def recorded_ranges(config_map: Object | None) -> ClusterRanges | None:
     """Return the record of the cluster's ConfigMap. One that can't be read counts as absent."""
-    text = annotation_of(config_map, RECORD) if config_map else ""
-    return _parse(text) if text else None
+    if not config_map or not annotation_of(config_map, RECORD):
+        return None
+    return _parse(annotation_of(config_map, RECORD), annotation_of(config_map, RETIRED))
 
 
 def with_record(config: ClusterConfig, config_map: Object | None) -> ClusterConfig:
@@ -37,8 +41,13 @@ def with_record(config: ClusterConfig, config_map: Object | None) -> ClusterConf
 
 
 def encode(ranges: ClusterRanges) -> str:
-    """Return the value of the annotation."""
-    return json.dumps(asdict(ranges), separators=(",", ":"))
+    """Return the value of the annotation RECORD."""
+    return json.dumps({name: getattr(ranges, name) for name in RECORD_FIELDS}, separators=(",", ":"))
+
+
+def encode_retired(retired: Sequence[RetiredRange]) -> str | None:
+    """Return the value of the annotation RETIRED, or None if it is to be absent."""
+    return json.dumps(list(map(asdict, retired)), separators=(",", ":")) if retired else None
 
 
 def service_cidr_objects(cidrs: Sequence[str]) -> list[Object]:
@@ -57,12 +66,20 @@ def _service_cidr(metadata: Object, cidrs: list[str]) -> Object:
 
 
 @lru_cache(maxsize=2)
-def _parse(text: str) -> ClusterRanges | None:
+def _parse(text: str, retired: str) -> ClusterRanges | None:
     try:
         tree = json.loads(text)
-        ranges = ClusterRanges(*(tuple(map(str, tree[field.name])) for field in fields(ClusterRanges)))
+        lists = {name: tuple(map(str, tree[name])) for name in RECORD_FIELDS}
+        ranges = ClusterRanges(**lists, retired=_parse_retired(retired))
         for cidr in (*ranges.pods, *ranges.services, *ranges.standby_pods, *ranges.offered):
             ip_network(cidr)
     except (KeyError, TypeError, ValueError):
         return None
     return ranges if ranges.services else None
+
+
+def _parse_retired(text: str) -> tuple[RetiredRange, ...]:
+    try:
+        return tuple(RetiredRange(str(ip_network(str(each["cidr"]))), int(each["until"])) for each in json.loads(text))
+    except (KeyError, OverflowError, TypeError, ValueError):
+        return ()

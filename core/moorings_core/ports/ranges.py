@@ -12,6 +12,21 @@ from .objects import Object, annotation_of, name_of, spec_of
 
 STANDBY_RANGES = "moorings.dev/standby-pod-ranges"
 """Node annotation: ranges that are routed to the node beside spec.podCIDRs, but give new pods no address; separated by commas."""
+RETIRED_SECONDS = 16 * 60
+"""Linux retransmits to a pod that is gone for about 925 s. Source: Documentation/networking/ip-sysctl.rst, tcp_retries2."""
+
+
+@dataclass(frozen=True, slots=True)
+class RetiredRange:
+    """A range that pods have left, and to which others may still be sending.
+
+    Attributes:
+        cidr: The range.
+        until: When that ends, in seconds since the epoch.
+    """
+
+    cidr: str
+    until: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,6 +39,7 @@ class ClusterRanges:
         standby_pods: Further ranges of pods, which a swap is adding or emptying.
         offered: Ranges in which nodes get a standby range of each family, unless they have a range there.
         offered_to: The names of those nodes. If empty, all of them.
+        retired: Former ranges of pods, also those whose time is over.
     """
 
     pods: tuple[str, ...]
@@ -31,12 +47,23 @@ class ClusterRanges:
     standby_pods: tuple[str, ...] = ()
     offered: tuple[str, ...] = ()
     offered_to: tuple[str, ...] = ()
+    retired: tuple[RetiredRange, ...] = ()
 
     @property
     def pods_in_use(self) -> tuple[str, ...]:
         """All ranges in which pods may have addresses. None of them is within another."""
         ranges = dict.fromkeys((*self.pods, *self.standby_pods))
         return tuple(cidr for cidr in ranges if not is_within(cidr, ranges.keys() - {cidr}))
+
+    def retired_at(self, now: float) -> tuple[RetiredRange, ...]:
+        """Return the retired ranges whose time is not over."""
+        return tuple(each for each in self.retired if now < each.until)
+
+    def retired_beside(self, pods: Sequence[str], now: float) -> tuple[RetiredRange, ...]:
+        """Return the retired ranges for the moment when all pods are within some ranges."""
+        left = [cidr for cidr in self.pods_in_use if not is_within(cidr, pods)]
+        earlier = [each for each in self.retired_at(now) if each.cidr not in left and not is_within(each.cidr, pods)]
+        return (*earlier, *(RetiredRange(cidr, int(now) + RETIRED_SECONDS) for cidr in left))
 
     def lacking_versions(self, node: Object) -> list[int]:
         """Return the IP versions in which a Node has yet to get its offered range."""

@@ -1,12 +1,15 @@
 """`moorings apply` adds and replaces pod ranges, and makes a cluster dual-stack, while a Service with two replicas loses no request."""
 
 import json
+import time
 from contextlib import contextmanager
 from ipaddress import ip_address, ip_network
 from types import SimpleNamespace
 
 import pytest
 
+from moorings_core.config.range_record import RETIRED, encode_retired
+from moorings_core.ports.ranges import RetiredRange
 from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.lab import places
 
@@ -54,6 +57,24 @@ def is_in(cidr, addresses):
     return bool(addresses) and all(ip_address(address) in ip_network(cidr) for address in addresses)
 
 
+def leaves_its_node(net, address):
+    """Whether a packet to an address is seen on the link, from a pod or from its node. A later packet to another one is awaited."""
+    pod = net.pods("client")[0]["metadata"]["name"]
+    marker = places.layout(net.lab).subnet[1]
+    with net.lab.capture("node-1", f"icmp[0] == 8 and (dst host {address} or dst host {marker})", interface="eth0") as packets:
+        net.lab.exec(pod, "ping", "-c1", "-W1", address, check=False)
+        net.lab.node("node-1", "busybox", "ping", "-c1", "-W1", address, check=False)
+        net.lab.node("node-1", "busybox", "ping", "-c1", "-W1", str(marker), check=False)
+        net.lab.wait_for("the later packet", lambda: any(packet["IP"].dst == str(marker) for packet in packets))
+        return any(packet["IP"].dst == address for packet in packets)
+
+
+def opens_after(net, address, annotation):
+    assert not leaves_its_node(net, address)
+    net.lab.kubectl("annotate", "--overwrite", "configmap", "moorings", "-n", "kube-system", annotation)
+    net.lab.wait_for("the retired range to open", lambda: leaves_its_node(net, address))
+
+
 def test_a_full_range_is_reported_and_an_added_one_serves_a_new_node_without_a_restart(request, tmp_path):
     small = "10.64.0.0/23"
     with ranges_lab(request, tmp_path, network={"backend": "routed", "podCIDRs": [small]}) as net:
@@ -73,6 +94,7 @@ def test_a_full_range_is_reported_and_an_added_one_serves_a_new_node_without_a_r
             with NetworkLab.dropping(net, "ip saddr 10.64.2.0/23"):
                 assert "pod traffic does not pass over 10.64.2.0/23" in net.apply(["10.64.0.0/22"], check=False)
             net.uses_only(small)
+            assert RETIRED not in lab.get("configmap", "moorings", "-n", "kube-system")["metadata"]["annotations"]
             said = net.apply([small, NEW], [SERVICES, "10.97.0.0/24"])
         assert "passed on 2 paths" in said and "all nodes reached a Service in 10.97.0.0/24" in said
         net.uses_only(small)
@@ -92,7 +114,8 @@ def test_a_full_range_is_reported_and_an_added_one_serves_a_new_node_without_a_r
 @pytest.mark.parametrize(("transport", "proxy"), [("vxlan", "nftables"), ("wireguard", "ebpf")])
 def test_a_replaced_range_keeps_old_and_new_pods_connected_resumes_and_goes_back(request, tmp_path, transport, proxy):
     sections = {"network": {"backend": transport}, "services": {"backend": proxy}, "cloud": {"backend": "metal"}}
-    with ranges_lab(request, tmp_path, **sections, gateway={"backend": "haproxy"}) as net:
+    patient = {"profile": "default"}  # no restart of an agent makes its pods unready, which would free them from their budget
+    with ranges_lab(request, tmp_path, patient, **sections, gateway={"backend": "haproxy"}) as net:
         lab = net.lab
         guards = GUARDS.replace("NODES", str(places.layout(lab).subnet))
         net.deploy(
@@ -107,6 +130,7 @@ def test_a_replaced_range_keeps_old_and_new_pods_connected_resumes_and_goes_back
         def await_mixed_pods():
             lab.wait_for("new pods", lambda: is_in(NEW, net.addresses("client")) and is_in(NEW, net.addresses("stranger")), timeout=90)
             lab.wait_ready(*(net.pods(app)[0]["metadata"]["name"] for app in ("client", "stranger")))
+            lab.wait_for("both agents", lambda: all(net.fetch(app, "http://localhost:8080/") for app in ("held", "client")))
             ((held,), (client,)) = net.addresses("held"), net.addresses("client")
             assert is_in(OLD, [held])
             assert net.source_seen_by("client", held) == client
@@ -120,16 +144,22 @@ def test_a_replaced_range_keeps_old_and_new_pods_connected_resumes_and_goes_back
                 await_mixed_pods()
                 lab.delete("backendswap", swap, timeout=120)
             net.uses_only(OLD)
+            if transport == "wireguard":
+                opens_after(net, "10.70.1.3", f"{RETIRED}-")
             with net.applying([NEW]):
                 lab.wait_for("the held pod's turn", lambda: "pods on node-2" in lab.kubectl("get", "backendswaps", "-owide").stdout, 90)
                 lab.fault("kill", "node-2", program="agent")
                 lab.fault("kill", "server", program="server")
                 await_mixed_pods()
                 lab.delete("poddisruptionbudget", "held")
-                net.apply([NEW])
+                said = net.apply([NEW])
         net.uses_only(NEW)
+        if transport == "wireguard":
+            assert f"nodes drop packets to {OLD} for up to 16 minutes" in said
+            opens_after(net, "10.64.1.3", f"{RETIRED}={encode_retired([RetiredRange(OLD, int(time.time()) + 15)])}")
+        state = "ip route show table all; ip rule; ip address; nft list ruleset"
         for node in ("node-1", "node-2"):
-            assert "10.64." not in lab.node(node, "sh", "-c", "ip route show table all; ip rule; ip address; nft list ruleset")
+            lab.wait_for("the old range to go", lambda node=node: "10.64." not in lab.node(node, "sh", "-c", state))
 
 
 def test_a_cluster_becomes_dual_stack_and_goes_back(request, tmp_path):

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_cni.cleartext_guard import Guard, guard_of, other_machines
+from moorings_cni.cleartext_guard import Guard, guard_of, other_machines, with_vacant_ranges
 from moorings_cni.transports.wireguard import keys, peer_plan
 from moorings_cni.transports.wireguard.peers import TunnelPeer, tunnel_peers
 from moorings_core.kernel.wireguard.settings import Endpoint, PeerSettings, Settings, from_text, to_text
@@ -120,6 +120,13 @@ def test_the_guard_spares_machines_in_a_pod_cidr_and_a_cidr_that_is_not_in_use()
     cluster = ["10.0.0.0/8", "fd64::/48"]
     exempt = other_machines(cluster, ["10.0.0.0/8", "10.1.0.0/16", "192.0.2.0/24"])
     assert guard_of(["10.64.1.0/24"], cluster, [], exempt) == Guard(("10.64.1.0/24",), (), ("10.0.0.0/8",), ("10.1.0.0/16",))
+
+
+def test_the_guard_covers_vacant_ranges_and_spares_the_machines_in_them():
+    own = ("10.70.1.0/24",)
+    vacant = ["10.70.0.0/16", "10.64.0.0/16", "10.65.0.0/16", "10.66.0.0/16"]
+    guard = with_vacant_ranges(Guard(own, ("10.70.0.0/16",)), vacant, ["10.65.0.9", "fd77::2"], ["10.0.0.0/8", "10.66.8.0/24"])
+    assert guard == Guard(own, ("10.70.0.0/16", "10.64.0.0/16"), ("10.65.0.0/16", "10.66.0.0/16"), ("10.66.8.0/24",))
 
 
 def test_the_port_between_nodes_follows_the_backend():

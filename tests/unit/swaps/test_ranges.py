@@ -10,12 +10,12 @@ from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import Credentials
 from moorings_core.client.resources import CONFIG_MAPS, NODES, SERVICE_CIDRS, SERVICES
 from moorings_core.config import load_text
-from moorings_core.config.range_record import RECORD, encode, recorded_ranges, service_cidr_objects
+from moorings_core.config.range_record import RECORD, RETIRED, encode, encode_retired, recorded_ranges, service_cidr_objects
 from moorings_core.health.range_findings import pod_ranges, service_ranges
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.errors import Invalid
 from moorings_core.ports.node import FOLLOWS_RANGES
-from moorings_core.ports.ranges import STANDBY_RANGES, ClusterRanges, RangeFeed, routed_ranges
+from moorings_core.ports.ranges import STANDBY_RANGES, ClusterRanges, RangeFeed, RetiredRange, routed_ranges
 from moorings_core.swaps.choice import RANGES, Section, config_of
 from moorings_core.swaps.ranges import host_routes, refusals
 from moorings_core.swaps.ranges import service_ranges as services
@@ -151,6 +151,25 @@ def test_status_warns_when_a_fifth_is_left():
 @pytest.mark.parametrize("text", ["{", "[]", '{"pods": []}', encode(ClusterRanges(("10.64.0.1/16",), (FIRST,)))])
 def test_a_damaged_record_counts_as_absent(text):
     assert recorded_ranges({"metadata": {"annotations": {RECORD: text}}}) is None
+
+
+def test_a_range_that_pods_have_left_stays_retired_for_a_time_also_across_further_swaps():
+    retired = replace(PRESENT, pods=(NEW,), standby_pods=(OLD,)).retired_beside([NEW], 1000)
+    assert retired == (RetiredRange(OLD, 1960),)
+    replaced = replace(PRESENT, pods=(NEW,), retired=retired)
+    assert recorded_ranges({"metadata": {"annotations": {RECORD: encode(replaced), RETIRED: encode_retired(retired)}}}) == replaced
+    assert (replaced.retired_at(1925), replaced.retired_at(1960)) == (retired, ())
+    assert replaced.retired_beside([NEW], 1500) == retired
+    assert replaced.retired_beside(["10.80.0.0/16"], 1500) == (*retired, RetiredRange(NEW, 2460))
+    assert replaced.retired_beside(["10.80.0.0/16"], 2000) == (RetiredRange(NEW, 2960),)
+    assert replaced.retired_beside([NEW, "10.64.0.0/15"], 1500) == ()
+
+
+@pytest.mark.parametrize(
+    "text", ["{", "7", '["10.64.0.0/16"]', '[{"cidr": "drop", "until": 1}]', '[{"cidr": "10.0.0.0/8", "until": 1e999}]']
+)
+def test_damaged_retired_ranges_leave_the_record_whole(text):
+    assert recorded_ranges({"metadata": {"annotations": {RECORD: encode(PRESENT), RETIRED: text}}}) == PRESENT
 
 
 async def test_a_follower_lags_until_it_has_adopted_the_newest_ranges():

@@ -5,17 +5,18 @@ pods get addresses from it, and the former range stands by until it is empty.
 """
 
 import asyncio
+import time
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
-from moorings_core.config import cidr_checks
-from moorings_core.config.range_record import RECORD, encode
+from moorings_core.config import cidr_checks, cluster_map
+from moorings_core.config.range_record import RECORD, RETIRED, encode, encode_retired
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Object, name_of, resource_version_of
-from moorings_core.ports.ranges import ClusterRanges, assigned_ranges, versions_of
+from moorings_core.ports.ranges import RETIRED_SECONDS, ClusterRanges, assigned_ranges, versions_of
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.directives import Report, Stage, has_agent
@@ -41,6 +42,8 @@ TRIED_PODS = "triedPods"
 """In the swap's state: the ranges of pods that probes try"""
 NEW_SERVICES = "newServices"
 """In the swap's state: the ranges of Services that it adds"""
+HAS_MOVED_NODES = "hasMovedNodes"
+"""In the swap's state: nodes have left a range in which they gave addresses to pods"""
 
 
 class RangeSteps(NetworkSteps):
@@ -130,6 +133,7 @@ class RangeSteps(NetworkSteps):
         while True:
             if any(needs_other_ranges(node, wanted) for node in await node_ranges.read_nodes(run)):
                 await self._offer(run, stage, wanted)
+                await run.remember(**{HAS_MOVED_NODES: True})
                 await node_ranges.assign(run, wanted)
             reports = await self._settle(run, stage)
             if stage is Stage.REVERT:
@@ -154,7 +158,7 @@ class RangeSteps(NetworkSteps):
         await await_cloud_routes(run)
         await service_ranges.remove_service_cidrs(run.client, wanted.services)
         await service_ranges.forget_former_addresses(run.client)
-        await _publish(run, pods=wanted.pods, standby_pods=())
+        await _retire_others(run, wanted.pods)
         await self._settle(run, stage)
 
     async def _offer(self, run: SwapRun, stage: Stage, cidrs: Sequence[str], nodes: Sequence[str] = ()) -> None:
@@ -185,10 +189,26 @@ async def _present(run: SwapRun) -> ClusterRanges:
     return present_ranges(await stored_file.read_config_map(run.client), run.source)
 
 
-async def _publish(run: SwapRun, **changes: tuple[str, ...]) -> ClusterRanges:
+async def _publish(run: SwapRun, **changes: Any) -> ClusterRanges:
     ranges = replace(await _present(run), **changes)
     await stored_file.annotate(run.client, {RECORD: encode(ranges)})
     return ranges
+
+
+async def _retire_others(run: SwapRun, pods: tuple[str, ...]) -> None:
+    """One write changes both annotations, so that no node sees a range in neither."""
+    present = await _present(run)
+    now = time.time()
+    retired = present.retired_beside(pods, now) if run.state.get(HAS_MOVED_NODES) else present.retired_at(now)
+    record = encode(replace(present, pods=pods, standby_pods=()))
+    await stored_file.annotate(run.client, {RECORD: record, RETIRED: encode_retired(retired)})
+    if retired and (await run.config(run.source)).network.backend == "wireguard":
+        cidrs = ", ".join(each.cidr for each in retired)
+        command = f"kubectl annotate configmap {cluster_map.NAME} -n {cluster_map.NAMESPACE} {RETIRED}-"
+        await run.note(
+            f"nodes drop packets to {cidrs} for up to {RETIRED_SECONDS // 60} minutes, so that none for a former pod leaves unencrypted",
+            f"to reach other machines there earlier, run `{command}`",
+        )
 
 
 async def _trial_nodes(run: SwapRun) -> list[str]:
