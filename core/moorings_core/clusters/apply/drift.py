@@ -6,12 +6,13 @@ from typing import NamedTuple
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.client.resources import NODES
+from moorings_core.config.range_record import recorded_ranges
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object, name_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.swaps.backend_swap import Phase, last_effective, phase_of
-from moorings_core.swaps.choice import Section
+from moorings_core.swaps.choice import RANGES, Section
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.storage.drift import differences
 
@@ -46,6 +47,13 @@ def of_swaps(swaps: Sequence[Object]) -> Iterator[Drift]:
     for section, swap in last_effective(swaps).items():
         if phase_of(swap) is not Phase.COMPLETED:
             yield Drift(str(section), f"backendswap/{name_of(swap)} is {phase_of(swap)}", ApplyMethod.SWAP, section)
+
+
+def of_ranges(config_map: Object) -> Iterator[Drift]:
+    """Yield the ranges that a swap has not emptied. They outlast a failed swap that was deleted. Pure."""
+    record = recorded_ranges(config_map)
+    if record and record.standby_pods:
+        yield Drift(RANGES, f"pods may still be in {', '.join(record.standby_pods)}", ApplyMethod.SWAP, Section(RANGES))
 
 
 async def of_nodes(client: Client, stored: ClusterConfig) -> list[Drift]:
