@@ -350,10 +350,12 @@ class CniComponent:
                 await self._peers.update()
                 zones = self._zones(cidrs, self._addresses)
                 self._sampled_peers = list(islice(self._peers.of_nodes, uplink.SAMPLED_PEERS))
-                mtu = await asyncio.to_thread(self._prepare_node, network, zones, self._guard(mine, cidrs))
+                guard = self._guard(mine, cidrs)
+                closed = self._closed_ranges(guard)
+                mtu = await asyncio.to_thread(self._prepare_node, network, zones, guard)
                 if self._is_configured:
                     await network.resize(mtu)
-                    network.cluster_ranges = self._cluster_ranges(cidrs) if mine and not self._is_shared else ()
+                    network.cluster_ranges = [*self._cluster_ranges(cidrs), *closed] if mine and not self._is_shared else ()
                 else:  # a swap may be under way, so running pods stay as they are
                     network.mtu = mtu.link
             self._egress.wake()
@@ -381,11 +383,21 @@ class CniComponent:
         exempt = other_machines(self._configs[0].pod_cidrs, unmasqueraded)
         exclusive = self._peers.of_nodes.ranges_of_pods_only(self._known_ranges(cidrs), [*self._context.addresses, *exempt])
         guard = guard_of(cidrs, self._configs[0].pod_cidrs, exclusive, exempt)
-        ranges = self._context.ranges.current
-        vacant = (*ranges.standby_pods, *(each.cidr for each in ranges.retired_at(time.time()))) if ranges else ()
+        vacant = self._vacant_ranges()
         if not vacant:
             return guard
         return with_vacant_ranges(guard, vacant, [*self._peers.of_nodes, *self._context.addresses], unmasqueraded)
+
+    def _vacant_ranges(self) -> Sequence[str]:
+        """Return the ranges that a swap is adding or emptying, or has emptied recently."""
+        ranges = self._context.ranges.current
+        if ranges is None:
+            return ()
+        return *ranges.standby_pods, *(each.cidr for each in ranges.retired_at(time.time()))
+
+    def _closed_ranges(self, guard: Guard | None) -> list[str]:
+        """Return the vacant ranges that also get an unreachable route, which outlasts a flush of the rules."""
+        return [cidr for cidr in self._vacant_ranges() if guard and cidr in guard.exclusive]
 
     def _zones(self, cidrs: Sequence[str], addresses: Sequence[str]) -> Zones:
         barred = () if self._parameters.get("cloudMetadata") else METADATA

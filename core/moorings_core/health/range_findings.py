@@ -1,4 +1,4 @@
-"""Ranges of pods and Services that are about to run out. Pure."""
+"""Ranges of pods and Services that are about to run out, or that a swap has left behind. Pure."""
 
 from collections.abc import Iterator, Sequence
 from ipaddress import ip_network
@@ -8,7 +8,10 @@ from moorings_core.network import peers
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.findings import Finding, Verdict
 from moorings_core.ports.objects import Object, is_deleting, spec_of
-from moorings_core.ports.ranges import is_within, versions_of
+from moorings_core.ports.ranges import ClusterRanges, is_within, versions_of
+from moorings_core.swaps.backend_swap import Phase, last_effective, phase_of
+from moorings_core.swaps.choice import RANGES, Section
+from moorings_core.swaps.ranges.retirement import OPEN_RETIRED, retirement_note
 from moorings_core.swaps.ranges.service_ranges import cluster_ips
 
 LOW_PART = 0.2
@@ -46,6 +49,17 @@ def service_ranges(service_cidrs: Sequence[Object], services: Sequence[Object]) 
         free = max(total - len(_of_version(addresses, version)), 0)
         if free <= total * LOW_PART:
             yield _warning(f"{', '.join(ranges)}: {free} of {total} addresses for Services are free", "services.CIDRs")
+
+
+def former_ranges(record: ClusterRanges, network: NetworkConfig, swaps: Sequence[Object], now: float) -> Iterator[Finding]:
+    """Yield the ranges of pods that are still in use or closed. A swap that runs or has failed speaks for itself, unless it was deleted."""
+    swap = last_effective(swaps).get(Section(RANGES))
+    if record.standby_pods and (swap is None or phase_of(swap) is Phase.COMPLETED):
+        text = f"a change of the ranges did not finish, and pods may still be in {', '.join(record.standby_pods)}"
+        yield Finding(AREA, text, verdict=Verdict.WARNING, advice="apply the cluster file again")
+    retired = [each.cidr for each in record.retired_at(now)]
+    if retired and network.backend == "wireguard":
+        yield Finding(AREA, f"{retirement_note(retired)}; {OPEN_RETIRED}")
 
 
 def _of_version(cidrs: Sequence[str], version: int) -> list[str]:

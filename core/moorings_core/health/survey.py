@@ -13,6 +13,7 @@ from moorings_core.config import cluster_map
 from moorings_core.config.cluster_file import with_lab
 from moorings_core.config.errors import ConfigError
 from moorings_core.config.machines_checks import server_count
+from moorings_core.config.range_record import recorded_ranges
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.findings import Finding
@@ -26,7 +27,7 @@ from . import cluster_findings as findings
 from .backup_findings import volume_backups
 from .cluster_backup_findings import cluster_backups
 from .driver_findings import failing_calls
-from .range_findings import pod_ranges, service_ranges
+from .range_findings import former_ranges, pod_ranges, service_ranges
 from .snapshot import Snapshot
 from .swap_findings import failed_swaps, rolled_back_swaps
 from .volume_findings import stranded_volumes, volume_moves
@@ -58,6 +59,7 @@ async def survey(client: Client, server: ServerFacts) -> list[Finding]:
 def _judge(config_map: Object, snapshot: Snapshot, record: BackupRecord, server: ServerFacts, now: datetime) -> list[Finding]:
     config, file_findings, is_lab = _parse(config_map["data"][cluster_map.FILE])
     store = json.loads(annotation_of(config_map, IN_USE) or "{}")
+    ranges = recorded_ranges(config_map)
     real = parse_labels(REAL_NODES)
     nodes = [node for node in snapshot.nodes if real.matches(labels_of(node))]
     store_backups = list(findings.backups(config.server.backups, server.newest_backup, server.address, now, required=not is_lab))
@@ -70,6 +72,7 @@ def _judge(config_map: Object, snapshot: Snapshot, record: BackupRecord, server:
         *findings.nodes(nodes),
         *pod_ranges(config.network, nodes, config.services.cidrs),
         *service_ranges(snapshot.service_cidrs, snapshot.services),
+        *(former_ranges(ranges, config.network, snapshot.swaps, now.timestamp()) if ranges else ()),
         *findings.certificates(server.certificate_ends, snapshot.certificate_events, server.address, now),
         *failed_swaps(snapshot),
         *rolled_back_swaps(snapshot),

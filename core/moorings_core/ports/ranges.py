@@ -59,9 +59,9 @@ class ClusterRanges:
         """Return the retired ranges whose time is not over."""
         return tuple(each for each in self.retired if now < each.until)
 
-    def retired_beside(self, pods: Sequence[str], now: float) -> tuple[RetiredRange, ...]:
-        """Return the retired ranges for the moment when all pods are within some ranges."""
-        left = [cidr for cidr in self.pods_in_use if not is_within(cidr, pods)]
+    def retired_beside(self, pods: Sequence[str], now: float, unused: Sequence[str] = ()) -> tuple[RetiredRange, ...]:
+        """Return the retired ranges for the moment when all pods are within some ranges. No pod has been in the unused ones."""
+        left = [cidr for cidr in self.pods_in_use if not is_within(cidr, pods) and cidr not in unused]
         earlier = [each for each in self.retired_at(now) if each.cidr not in left and not is_within(each.cidr, pods)]
         return (*earlier, *(RetiredRange(cidr, int(now) + RETIRED_SECONDS) for cidr in left))
 

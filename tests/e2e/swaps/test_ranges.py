@@ -8,8 +8,10 @@ from types import SimpleNamespace
 
 import pytest
 
+from moorings_core.client.resources import BACKEND_SWAPS
 from moorings_core.config.range_record import RETIRED, encode_retired
 from moorings_core.ports.ranges import RetiredRange
+from moorings_core.swaps.choice import POD_CIDRS, SERVICE_CIDRS
 from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.lab import places
 
@@ -43,6 +45,12 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: {name: by-address}
 spec: {podSelector: {matchLabels: {app: idle}}, ingress: [{from: [{ipBlock: {cidr: 10.64.0.0/16}}]}]}
+"""
+IMPATIENT_SWAP = f"""
+apiVersion: {BACKEND_SWAPS.api_version}
+kind: BackendSwap
+metadata: {{name: impatient}}
+spec: {{port: ranges, settings: {{{POD_CIDRS}: [{NEW}], {SERVICE_CIDRS}: [{SERVICES}]}}, options: {{drainSeconds: 25}}}}
 """
 
 
@@ -155,11 +163,34 @@ def test_a_replaced_range_keeps_old_and_new_pods_connected_resumes_and_goes_back
                 said = net.apply([NEW])
         net.uses_only(NEW)
         if transport == "wireguard":
-            assert f"nodes drop packets to {OLD} for up to 16 minutes" in said
+            assert f"nodes drop packets to {OLD} for 16 minutes" in said
             opens_after(net, "10.64.1.3", f"{RETIRED}={encode_retired([RetiredRange(OLD, int(time.time()) + 15)])}")
         state = "ip route show table all; ip rule; ip address; nft list ruleset"
         for node in ("node-1", "node-2"):
             lab.wait_for("the old range to go", lambda node=node: "10.64." not in lab.node(node, "sh", "-c", state))
+
+
+def test_a_range_that_an_unfinished_swap_has_left_is_emptied_and_then_closed(request, tmp_path):
+    with ranges_lab(request, tmp_path, {"profile": "default"}, network={"backend": "wireguard"}) as net:
+        lab = net.lab
+        net.deploy(deployment("client", node="node-1"), deployment("held", node="node-2"))
+        lab.kubectl("create", "pdb", "held", "--selector=app=held", "--min-available=1")
+        lab.apply(IMPATIENT_SWAP)
+        lab.wait_for("a new pod", lambda: is_in(NEW, net.addresses("client")), timeout=90)
+        lab.wait_ready(net.pods("client")[0]["metadata"]["name"])
+        lab.kubectl("create", "pdb", "client", "--selector=app=client", "--min-available=1")
+        lab.delete("backendswap", "impatient", timeout=120)
+        (address,) = net.addresses("client")
+        assert is_in(NEW, [address])
+        assert f"pods may still be in {NEW}" in lab.moorings("cluster", "status").stdout
+        lab.delete("poddisruptionbudget", "client")
+        assert f"nodes drop packets to {NEW}" in net.apply([OLD], [SERVICES], "--dry-run")
+        net.apply([OLD])
+        net.uses_only(OLD)
+        assert "already matches" in net.apply([OLD])
+        assert f"nodes drop packets to {NEW}" in lab.moorings("cluster", "status").stdout
+        assert not leaves_its_node(net, address)
+        assert f"unreachable {NEW}" in lab.node("node-1", "ip", "route")
 
 
 def test_a_cluster_becomes_dual_stack_and_goes_back(request, tmp_path):

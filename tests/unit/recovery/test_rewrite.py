@@ -19,8 +19,10 @@ from moorings_core.clusters.recovery.original import COPY_MARK, lineage_of
 from moorings_core.clusters.recovery.restore import continuation
 from moorings_core.clusters.recovery.rewrite import rewrite
 from moorings_core.clusters.recovery.surviving import Mount
+from moorings_core.config.range_record import RECORD, RETIRED, encode, encode_retired, recorded_ranges
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import annotations_of, name_of, uid_of
+from moorings_core.ports.ranges import ClusterRanges, RetiredRange
 from moorings_testing import builders
 
 from .backups import GCE, METAL, archive_of, bound, named, pod
@@ -57,6 +59,14 @@ async def test_only_claims_that_no_remaining_node_holds_wait(tmp_path):
     assert names(archive, NODES) == ["a", "b"]
     assert {name_of(each): each["spec"].get("nodeName") for each in archive.all(PODS)} == {"survivor": "a", "sleeper": "b", "bare": None}
     assert not obstacles(result)
+
+
+async def test_retired_ranges_stay_retired(tmp_path):
+    archive = await archive_of(tmp_path)
+    ranges = ClusterRanges(("10.70.0.0/16",), ("10.96.0.0/16",), retired=(RetiredRange("10.64.0.0/16", 2000),))
+    archive.cluster_file["metadata"]["annotations"] = {RECORD: encode(ranges), RETIRED: encode_retired(ranges.retired)}
+    await rewrite(archive, METAL, MIXED)
+    assert recorded_ranges(archive.cluster_file) == ranges
 
 
 async def test_what_was_encrypted_stays_so_even_if_it_is_edited(tmp_path):

@@ -12,7 +12,7 @@ from moorings_core.clusters.access.revocations import REVOKED
 from moorings_core.clusters.keys import certificates
 from moorings_core.config import cluster_map, storage_choice
 from moorings_core.config.passwords import extract_passwords
-from moorings_core.config.range_record import RECORD, encode, recorded_ranges
+from moorings_core.config.range_record import RECORD, RETIRED, encode, recorded_ranges
 from moorings_core.config.storage_choice import KEPT
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.losses import Loss, LossKind, ObjectName, Waiver, enumeration
@@ -142,7 +142,7 @@ def _replace_cluster_file(archive: Archive, text: str, further_drivers: storage_
     config = archive.config
     kept = {KEPT} if before.cloud.backend == config.cloud.backend else set()
     record = recorded_ranges(config_map)
-    remove_annotations(config_map, annotations_of(config_map).keys() - kept - {REVOKED})
+    remove_annotations(config_map, annotations_of(config_map).keys() - kept - {REVOKED, RETIRED})
     if record:  # a surviving server's own file may still have the first ranges
         if before.network.pod_cidrs != config.network.pod_cidrs:
             record = ClusterRanges(config.network.pod_cidrs, config.services.cidrs)

@@ -27,6 +27,7 @@ from . import refusals
 from .change import RangeChange, present_ranges, ranges_of
 from .mentions import mention_in
 from .renewal import outdated_pods
+from .retirement import retirement_note
 from .service_ranges import FAMILIES, cluster_ips, prefers_both
 
 LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
@@ -55,6 +56,8 @@ async def forecast(client: Client, source: Choice, target: Choice) -> Forecast:
         return Forecast(refusals=obstacles)
     parts = [await _of_mentions(client, change, config, services), _of_families(change, leaving, services)]
     parts += [await _of_renewal(client, change, nodes)] if moves_pods else [Forecast(notes=["no pod restarts"])]
+    if change.former_pods and config.network.backend == "wireguard":
+        parts.append(Forecast(notes=[retirement_note(change.former_pods)]))
     return Forecast([loss for part in parts for loss in part.losses if loss.objects], notes=[note for part in parts for note in part.notes])
 
 

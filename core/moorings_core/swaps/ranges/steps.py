@@ -12,11 +12,11 @@ from functools import partial
 from typing import Any
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
-from moorings_core.config import cidr_checks, cluster_map
+from moorings_core.config import cidr_checks
 from moorings_core.config.range_record import RECORD, RETIRED, encode, encode_retired
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Object, name_of, resource_version_of
-from moorings_core.ports.ranges import RETIRED_SECONDS, ClusterRanges, assigned_ranges, versions_of
+from moorings_core.ports.ranges import ClusterRanges, assigned_ranges, versions_of
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.directives import Report, Stage, has_agent
@@ -33,6 +33,7 @@ from .cloud_routes import await_cloud_routes
 from .messages import BASELINE, CLUSTER_IPS, MOVES_PODS, NODES_VERSION, OUTDATED, REWIRE
 from .refusals import with_ranges
 from .renewal import Renewal
+from .retirement import OPEN_RETIRED, retirement_note
 from .service_probes import probe_range
 
 TRIAL_NODES = 8
@@ -42,8 +43,8 @@ TRIED_PODS = "triedPods"
 """In the swap's state: the ranges of pods that probes try"""
 NEW_SERVICES = "newServices"
 """In the swap's state: the ranges of Services that it adds"""
-HAS_MOVED_NODES = "hasMovedNodes"
-"""In the swap's state: nodes have left a range in which they gave addresses to pods"""
+ONLY_PROBED = "onlyProbed"
+"""In the swap's state: the ranges that it has brought, until pods can get addresses from them. A rollback need not retire these"""
 
 
 class RangeSteps(NetworkSteps):
@@ -69,7 +70,7 @@ class RangeSteps(NetworkSteps):
         if problem := await host_routes.first_collision(run.client, change):
             raise SwapFailed(f"the leading server: {problem}")
         tried = change.wanted.pods if moves_pods else change.unused_pods
-        await run.remember(**{MOVES_PODS: moves_pods, TRIED_PODS: tried, NEW_SERVICES: change.new_services})
+        await run.remember(**{MOVES_PODS: moves_pods, TRIED_PODS: tried, NEW_SERVICES: change.new_services, ONLY_PROBED: change.new_pods})
 
     async def prepare(self, run: SwapRun) -> None:
         """Route the new ranges beside the present ones, and try them with probes alone."""
@@ -86,6 +87,8 @@ class RangeSteps(NetworkSteps):
 
     async def switch(self, run: SwapRun) -> None:
         """Write the file, and bring pods and Services into the new ranges."""
+        if run.state[MOVES_PODS]:
+            await run.remember(**{ONLY_PROBED: []})
         await self._converge(run, Stage.SWITCH, ranges_of(run.target))
 
     async def verify(self, run: SwapRun) -> None:
@@ -133,7 +136,6 @@ class RangeSteps(NetworkSteps):
         while True:
             if any(needs_other_ranges(node, wanted) for node in await node_ranges.read_nodes(run)):
                 await self._offer(run, stage, wanted)
-                await run.remember(**{HAS_MOVED_NODES: True})
                 await node_ranges.assign(run, wanted)
             reports = await self._settle(run, stage)
             if stage is Stage.REVERT:
@@ -198,17 +200,11 @@ async def _publish(run: SwapRun, **changes: Any) -> ClusterRanges:
 async def _retire_others(run: SwapRun, pods: tuple[str, ...]) -> None:
     """One write changes both annotations, so that no node sees a range in neither."""
     present = await _present(run)
-    now = time.time()
-    retired = present.retired_beside(pods, now) if run.state.get(HAS_MOVED_NODES) else present.retired_at(now)
+    retired = present.retired_beside(pods, time.time(), run.state.get(ONLY_PROBED, ()))
     record = encode(replace(present, pods=pods, standby_pods=()))
     await stored_file.annotate(run.client, {RECORD: record, RETIRED: encode_retired(retired)})
     if retired and (await run.config(run.source)).network.backend == "wireguard":
-        cidrs = ", ".join(each.cidr for each in retired)
-        command = f"kubectl annotate configmap {cluster_map.NAME} -n {cluster_map.NAMESPACE} {RETIRED}-"
-        await run.note(
-            f"nodes drop packets to {cidrs} for up to {RETIRED_SECONDS // 60} minutes, so that none for a former pod leaves unencrypted",
-            f"to reach other machines there earlier, run `{command}`",
-        )
+        await run.note(retirement_note([each.cidr for each in retired]), OPEN_RETIRED)
 
 
 async def _trial_nodes(run: SwapRun) -> list[str]:
