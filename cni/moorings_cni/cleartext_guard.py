@@ -95,6 +95,14 @@ def guard_of(own: Sequence[str], cluster: Sequence[str], exclusive: Sequence[str
     return Guard(tuple(own), tuple(exclusive), tuple(cidr for cidr in in_use if cidr not in exclusive), tuple(exempt))
 
 
+def further_pod_cidrs(own: Sequence[str], cluster: Sequence[str], unmasqueraded: Sequence[str]) -> list[str]:
+    """Return the pod CIDRs without a range of this node. A standalone server may have only the default, or those of its --inside."""
+    further = [cidr for cidr in cluster if not overlapping(cidr, own)]
+    if len(further) == len(cluster):
+        return []
+    return [cidr for cidr in further if cidr not in unmasqueraded]
+
+
 def with_vacant_ranges(guard: Guard, vacant: Sequence[str], nodes: Sequence[str], unmasqueraded: Sequence[str]) -> Guard:
     """Extend a guard to ranges in which this node may have no part. Without a route there, packets would take the default route."""
     further = [cidr for cidr in dict.fromkeys(vacant) if cidr not in (*guard.exclusive, *guard.shared)]

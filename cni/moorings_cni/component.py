@@ -35,7 +35,7 @@ from moorings_core.ports.ranges import fits, standby_ranges, versions_of
 from moorings_core.ports.simulation import REAL_NODES
 
 from . import firewall_watch, gateway_address, guest_agent_routes, install, nat_report, routes, tunnel_device, uplink, wireguard_links
-from .cleartext_guard import Guard, guard_of, other_machines, with_vacant_ranges
+from .cleartext_guard import Guard, further_pod_cidrs, guard_of, other_machines, with_vacant_ranges
 from .egress_controller import TOPIC as EGRESS_TOPIC
 from .egress_controller import EgressController
 from .flows.flow_log import FlowLog
@@ -383,21 +383,20 @@ class CniComponent:
         exempt = other_machines(self._configs[0].pod_cidrs, unmasqueraded)
         exclusive = self._peers.of_nodes.ranges_of_pods_only(self._known_ranges(cidrs), [*self._context.addresses, *exempt])
         guard = guard_of(cidrs, self._configs[0].pod_cidrs, exclusive, exempt)
-        vacant = self._vacant_ranges()
+        vacant = self._vacant_ranges(cidrs)
         if not vacant:
             return guard
         return with_vacant_ranges(guard, vacant, [*self._peers.of_nodes, *self._context.addresses], unmasqueraded)
 
-    def _vacant_ranges(self) -> Sequence[str]:
-        """Return the ranges that a swap is adding or emptying, or has emptied recently."""
-        ranges = self._context.ranges.current
-        if ranges is None:
-            return ()
-        return *ranges.standby_pods, *(each.cidr for each in ranges.retired_at(time.time()))
+    def _vacant_ranges(self, cidrs: Sequence[str]) -> Sequence[str]:
+        """Return the further ranges in which pods of other nodes may be, or have been recently."""
+        if ranges := self._context.ranges.current:
+            return *ranges.standby_pods, *(each.cidr for each in ranges.retired_at(time.time()))
+        return further_pod_cidrs(cidrs, self._context.pod_cidrs, self._parameters.get("noMasquerade", ()))
 
     def _closed_ranges(self, guard: Guard | None) -> list[str]:
         """Return the vacant ranges that also get an unreachable route, which outlasts a flush of the rules."""
-        return [cidr for cidr in self._vacant_ranges() if guard and cidr in guard.exclusive]
+        return [cidr for cidr in self._vacant_ranges(guard.own) if cidr in guard.exclusive] if guard else []
 
     def _zones(self, cidrs: Sequence[str], addresses: Sequence[str]) -> Zones:
         barred = () if self._parameters.get("cloudMetadata") else METADATA

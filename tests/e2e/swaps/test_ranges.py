@@ -171,9 +171,11 @@ def test_a_replaced_range_keeps_old_and_new_pods_connected_resumes_and_goes_back
 
 
 def test_a_range_that_an_unfinished_swap_has_left_is_emptied_and_then_closed(request, tmp_path):
-    with ranges_lab(request, tmp_path, {"profile": "default"}, network={"backend": "wireguard"}) as net:
+    network = {"backend": "wireguard", "podCIDRs": [OLD, "10.80.0.0/16"]}
+    with ranges_lab(request, tmp_path, {"profile": "default"}, network=network) as net:
         lab = net.lab
         net.deploy(deployment("client", node="node-1"), deployment("held", node="node-2"))
+        assert not leaves_its_node(net, "10.80.0.6")
         lab.kubectl("create", "pdb", "held", "--selector=app=held", "--min-available=1")
         lab.apply(IMPATIENT_SWAP)
         lab.wait_for("a new pod", lambda: is_in(NEW, net.addresses("client")), timeout=90)
@@ -184,10 +186,10 @@ def test_a_range_that_an_unfinished_swap_has_left_is_emptied_and_then_closed(req
         assert is_in(NEW, [address])
         assert f"pods may still be in {NEW}" in lab.moorings("cluster", "status").stdout
         lab.delete("poddisruptionbudget", "client")
-        assert f"nodes drop packets to {NEW}" in net.apply([OLD], [SERVICES], "--dry-run")
-        net.apply([OLD])
+        assert f"nodes drop packets to {NEW}" in net.apply(network["podCIDRs"], [SERVICES], "--dry-run")
+        net.apply(network["podCIDRs"])
         net.uses_only(OLD)
-        assert "already matches" in net.apply([OLD])
+        assert "already matches" in net.apply(network["podCIDRs"])
         assert f"nodes drop packets to {NEW}" in lab.moorings("cluster", "status").stdout
         assert not leaves_its_node(net, address)
         assert f"unreachable {NEW}" in lab.node("node-1", "ip", "route")

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorings_cni.cleartext_guard import Guard, guard_of, other_machines, with_vacant_ranges
+from moorings_cni.cleartext_guard import Guard, further_pod_cidrs, guard_of, other_machines, with_vacant_ranges
 from moorings_cni.transports.wireguard import keys, peer_plan
 from moorings_cni.transports.wireguard.peers import TunnelPeer, tunnel_peers
 from moorings_core.kernel.wireguard.settings import Endpoint, PeerSettings, Settings, from_text, to_text
@@ -127,6 +127,14 @@ def test_the_guard_covers_vacant_ranges_and_spares_the_machines_in_them():
     vacant = ["10.70.0.0/16", "10.64.0.0/16", "10.65.0.0/16", "10.66.0.0/16"]
     guard = with_vacant_ranges(Guard(own, ("10.70.0.0/16",)), vacant, ["10.65.0.9", "fd77::2"], ["10.0.0.0/8", "10.66.8.0/24"])
     assert guard == Guard(own, ("10.70.0.0/16", "10.64.0.0/16"), ("10.65.0.0/16", "10.66.0.0/16"), ("10.66.8.0/24",))
+
+
+def test_further_pod_cidrs_count_only_where_they_are_known_to_be_for_pods():
+    own = ["10.64.1.0/24"]
+    cluster = ["10.64.0.0/16", "10.70.0.0/16"]
+    assert further_pod_cidrs(own, cluster, ["10.0.0.0/8"]) == ["10.70.0.0/16"]
+    assert further_pod_cidrs(own, cluster, unmasqueraded=cluster) == []
+    assert further_pod_cidrs(own, ["10.70.0.0/16"], []) == []
 
 
 def test_the_port_between_nodes_follows_the_backend():
