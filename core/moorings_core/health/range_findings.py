@@ -9,8 +9,7 @@ from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.findings import Finding, Verdict
 from moorings_core.ports.objects import Object, is_deleting, spec_of
 from moorings_core.ports.ranges import ClusterRanges, is_within, versions_of
-from moorings_core.swaps.backend_swap import Phase, last_effective, phase_of
-from moorings_core.swaps.choice import RANGES, Section
+from moorings_core.swaps.ranges.change import leftover_pods
 from moorings_core.swaps.ranges.retirement import OPEN_RETIRED, retirement_note
 from moorings_core.swaps.ranges.service_ranges import cluster_ips
 
@@ -52,10 +51,9 @@ def service_ranges(service_cidrs: Sequence[Object], services: Sequence[Object]) 
 
 
 def former_ranges(record: ClusterRanges, network: NetworkConfig, swaps: Sequence[Object], now: float) -> Iterator[Finding]:
-    """Yield the ranges of pods that are still in use or closed. A swap that runs or has failed speaks for itself, unless it was deleted."""
-    swap = last_effective(swaps).get(Section(RANGES))
-    if record.standby_pods and (swap is None or phase_of(swap) is Phase.COMPLETED):
-        text = f"a change of the ranges did not finish, and pods may still be in {', '.join(record.standby_pods)}"
+    """Yield the former ranges of pods that are still in use or closed."""
+    if leftovers := leftover_pods(record, swaps):
+        text = f"a change of the ranges did not finish, and pods may still be in {', '.join(leftovers)}"
         yield Finding(AREA, text, verdict=Verdict.WARNING, advice="apply the cluster file again")
     retired = [each.cidr for each in record.retired_at(now)]
     if retired and network.backend == "wireguard":

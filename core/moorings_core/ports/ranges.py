@@ -61,7 +61,7 @@ class ClusterRanges:
 
     def retired_beside(self, pods: Sequence[str], now: float, unused: Sequence[str] = ()) -> tuple[RetiredRange, ...]:
         """Return the retired ranges for the moment when all pods are within some ranges. No pod has been in the unused ones."""
-        left = [cidr for cidr in self.pods_in_use if not is_within(cidr, pods) and cidr not in unused]
+        left = [cidr for cidr in dict.fromkeys((*self.pods, *self.standby_pods)) if not is_within(cidr, pods) and cidr not in unused]
         earlier = [each for each in self.retired_at(now) if each.cidr not in left and not is_within(each.cidr, pods)]
         return (*earlier, *(RetiredRange(cidr, int(now) + RETIRED_SECONDS) for cidr in left))
 

@@ -162,8 +162,8 @@ def test_a_range_that_pods_have_left_stays_retired_for_a_time_also_across_furthe
     assert replaced.retired_beside([NEW], 1500) == retired
     assert replaced.retired_beside(["10.80.0.0/16"], 1500) == (*retired, RetiredRange(NEW, 2460))
     assert replaced.retired_beside(["10.80.0.0/16"], 2000) == (RetiredRange(NEW, 2960),)
-    probed = replace(replaced, standby_pods=("10.80.0.0/16", "10.90.0.0/16"))
-    assert probed.retired_beside([NEW], 2000, unused=["10.90.0.0/16"]) == (RetiredRange("10.80.0.0/16", 2960),)
+    probed = replace(replaced, standby_pods=("10.80.0.0/16", "10.80.0.0/15"))
+    assert probed.retired_beside([NEW], 2000, unused=["10.80.0.0/15"]) == (RetiredRange("10.80.0.0/16", 2960),)
     assert replaced.retired_beside([NEW, "10.64.0.0/15"], 1500) == ()
 
 

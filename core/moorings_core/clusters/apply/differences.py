@@ -61,7 +61,7 @@ async def find_differences(client: Client, site: Site) -> Differences:
     changes = await site.changes(client, stored, wanted)
     drifts = [
         *drift.of_swaps(swaps),
-        *drift.of_ranges(config_map),
+        *drift.of_ranges(config_map, swaps),
         *await drift.of_nodes(client, stored),
         *await drift.of_storage(client, stored, wanted),
         *drift.of_processes(await list_processes(client)),

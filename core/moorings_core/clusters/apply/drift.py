@@ -14,6 +14,7 @@ from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.swaps.backend_swap import Phase, last_effective, phase_of
 from moorings_core.swaps.choice import RANGES, Section
 from moorings_core.swaps.node_barrier import some
+from moorings_core.swaps.ranges.change import leftover_pods
 from moorings_core.swaps.storage.drift import differences
 
 from .change_plan import ApplyMethod
@@ -49,11 +50,11 @@ def of_swaps(swaps: Sequence[Object]) -> Iterator[Drift]:
             yield Drift(str(section), f"backendswap/{name_of(swap)} is {phase_of(swap)}", ApplyMethod.SWAP, section)
 
 
-def of_ranges(config_map: Object) -> Iterator[Drift]:
-    """Yield the ranges that a swap has not emptied. They outlast a failed swap that was deleted. Pure."""
+def of_ranges(config_map: Object, swaps: Sequence[Object]) -> Iterator[Drift]:
+    """Yield the ranges of pods that the stored file no longer names. Pure."""
     record = recorded_ranges(config_map)
-    if record and record.standby_pods:
-        yield Drift(RANGES, f"pods may still be in {', '.join(record.standby_pods)}", ApplyMethod.SWAP, Section(RANGES))
+    if record and (leftovers := leftover_pods(record, swaps)):
+        yield Drift(RANGES, f"pods may still be in {', '.join(leftovers)}", ApplyMethod.SWAP, Section(RANGES))
 
 
 async def of_nodes(client: Client, stored: ClusterConfig) -> list[Drift]:

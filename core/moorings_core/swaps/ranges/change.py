@@ -10,7 +10,8 @@ from moorings_core.config.range_record import recorded_ranges
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object
 from moorings_core.ports.ranges import ClusterRanges, assigned_ranges, fits, is_within, overlapping, versions_of
-from moorings_core.swaps.choice import POD_CIDRS, SERVICE_CIDRS, Choice
+from moorings_core.swaps.backend_swap import Phase, last_effective, phase_of
+from moorings_core.swaps.choice import POD_CIDRS, RANGES, SERVICE_CIDRS, Choice, Section
 
 
 def ranges_of(choice: Choice) -> ClusterRanges:
@@ -24,6 +25,12 @@ def ranges_of(choice: Choice) -> ClusterRanges:
 def present_ranges(config_map: Object, source: Choice) -> ClusterRanges:
     """Return the ranges in use. After a swap that has failed, they are more than the file names."""
     return recorded_ranges(config_map) or ranges_of(source)
+
+
+def leftover_pods(record: ClusterRanges, swaps: Iterable[Object]) -> tuple[str, ...]:
+    """Return the ranges that a failed and deleted swap has not emptied. A swap that runs or has failed speaks for itself."""
+    swap = last_effective(swaps).get(Section(RANGES))
+    return record.standby_pods if swap is None or phase_of(swap) is Phase.COMPLETED else ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,7 +6,7 @@ from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.config.range_record import RETIRED
 from moorings_core.ports.ranges import RETIRED_SECONDS
 
-OPEN_RETIRED = f"to reach other machines there earlier, run `kubectl annotate configmap {NAME} -n {NAMESPACE} {RETIRED}-`"
+OPEN_RETIRED = f"to reach other machines in a retired range now, run `kubectl annotate configmap {NAME} -n {NAMESPACE} {RETIRED}-`"
 
 
 def retirement_note(cidrs: Sequence[str]) -> str:
