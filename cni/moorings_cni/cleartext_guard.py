@@ -6,7 +6,7 @@ cover the time after a reboot in which there are no such routes. They are part o
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from ipaddress import ip_network
+from ipaddress import ip_address, ip_network
 
 from moorings_core.kernel.rtnetlink.monitor import IS_POD_LINK, POD_LINKS
 from moorings_core.ports.ranges import overlapping
@@ -107,13 +107,18 @@ def with_vacant_ranges(guard: Guard, vacant: Sequence[str], nodes: Sequence[str]
     """Extend a guard to ranges in which this node may have no part. Without a route there, packets would take the default route."""
     further = [cidr for cidr in dict.fromkeys(vacant) if cidr not in (*guard.exclusive, *guard.shared)]
     exempt = other_machines(further, unmasqueraded)
-    shared = [cidr for cidr in further if overlapping(cidr, [*nodes, *exempt])]
+    shared = [cidr for cidr in further if overlapping(cidr, exempt) or _contains_any(cidr, nodes)]
     return replace(
         guard,
         exclusive=(*guard.exclusive, *(cidr for cidr in further if cidr not in shared)),
         shared=(*guard.shared, *shared),
         exempt=tuple(dict.fromkeys((*guard.exempt, *exempt))),
     )
+
+
+def _contains_any(cidr: str, addresses: Sequence[str]) -> bool:
+    network = ip_network(cidr, strict=False)
+    return any(ip_address(address) in network for address in addresses)
 
 
 def _family(cidr: str) -> str:
