@@ -10,6 +10,8 @@ from moorings_core.ports.ranges import routed_ranges
 from tests.e2e.lab.load_parts import pages
 
 RATE = 15
+WEB_GRACE = 8
+"""httpd drops a SYN when its listen queue is full. The client repeats it to the same pod after 1, 3 and 7 s"""
 OLD = "10.64.0.0/16"
 NEW = "10.70.0.0/16"
 SERVICES = "10.96.0.0/16"
@@ -20,10 +22,11 @@ exec httpd -f -p 8080
 """
 
 
-def deployment(name, replicas=1, node=""):
+def deployment(name, replicas=1, node="", grace=3):
     container = {"name": "main", "image": "moorings.dev/busybox:1", "command": ["sh", "-c", SERVE]}
     container["readinessProbe"] = {"tcpSocket": {"port": 8080}, "periodSeconds": 1, "timeoutSeconds": 10}
-    pod = {"terminationGracePeriodSeconds": 3, "containers": [container], "tolerations": [{"operator": "Exists", "effect": "NoExecute"}]}
+    pod = {"terminationGracePeriodSeconds": grace, "containers": [container]}
+    pod["tolerations"] = [{"operator": "Exists", "effect": "NoExecute"}]
     pod["nodeSelector"] = {"kubernetes.io/hostname": node} if node else {}
     template = {"metadata": {"labels": {"app": name}}, "spec": pod}
     spec = {"replicas": replicas, "selector": {"matchLabels": {"app": name}}, "template": template}
@@ -31,7 +34,7 @@ def deployment(name, replicas=1, node=""):
 
 
 SHOP = f"""
-{deployment("web", 2)}
+{deployment("web", 2, grace=WEB_GRACE)}
 ---
 apiVersion: v1
 kind: Service

@@ -19,7 +19,7 @@ from .network_lab import NetworkLab, inside
 from .ranges_lab import NEW, OLD, SERVICES, SHOP, RangesLab, deployment
 from .test_network_routers import peering, router
 
-pytestmark = [pytest.mark.lab, pytest.mark.timeout(340)]
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(480)]
 NODES = [{"name": "server", "roles": ["server"]}, {"count": 2}]
 PODS6 = "fd70::/56"
 SERVICES6 = "fd96::/112"
