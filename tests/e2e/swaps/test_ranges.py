@@ -77,6 +77,11 @@ def leaves_its_node(net, address):
         return any(packet["IP"].dst == address for packet in packets)
 
 
+def network_state(lab):
+    script = "ip route show table all; ip rule; ip address; nft list ruleset"
+    return "\n".join(lab.node(node, "sh", "-c", script) for node in ("node-1", "node-2"))
+
+
 def opens_after(net, address, annotation):
     assert not leaves_its_node(net, address)
     net.lab.kubectl("annotate", "--overwrite", "configmap", "moorings", "-n", "kube-system", annotation)
@@ -165,9 +170,8 @@ def test_a_replaced_range_keeps_old_and_new_pods_connected_resumes_and_goes_back
         if transport == "wireguard":
             assert f"nodes drop packets to {OLD} for 16 minutes" in said
             opens_after(net, "10.64.1.3", f"{RETIRED}={encode_retired([RetiredRange(OLD, int(time.time()) + 15)])}")
-        state = "ip route show table all; ip rule; ip address; nft list ruleset"
-        for node in ("node-1", "node-2"):
-            lab.wait_for("the old range to go", lambda node=node: "10.64." not in lab.node(node, "sh", "-c", state))
+            lab.wait_for("both nodes to open it", lambda: "10.64." not in network_state(lab))
+        assert "10.64." not in network_state(lab)
 
 
 def test_a_range_that_an_unfinished_swap_has_left_is_emptied_and_then_closed(request, tmp_path):
