@@ -10,6 +10,7 @@ import subprocess
 import sys
 
 from moorings_labs.temporary import MOORINGS
+from tests.gates.rotation import Part
 
 from .subjects import CLIENTS, SUBJECTS, Subject, prepare
 
@@ -53,15 +54,19 @@ def main() -> None:
     )
     parser.add_argument("subjects", nargs="*", default=list(SUBJECTS), help=", ".join(SUBJECTS))
     parser.add_argument("--seeds", default="1,2,3,4,5")
-    parser.add_argument("--part", choices=("unsafe", "safe", "both"), default="both")
+    parser.add_argument("--setting", choices=("unsafe", "safe", "both"), default="both")
+    parser.add_argument("--part", type=Part.parse, default=Part(), metavar="I/N", help="search one of N parts of the subjects")
     arguments, flags = parser.parse_known_args()
     seeds = list(map(int, arguments.seeds.split(",")))
+    names = arguments.part.of(arguments.subjects)
+    if not names:
+        parser.error("this part has no subject; choose fewer parts")
     verdicts = []
-    for subject in (SUBJECTS[name] for name in arguments.subjects):
-        if arguments.part != "safe":
+    for subject in (SUBJECTS[name] for name in names):
+        if arguments.setting != "safe":
             found = [is_found(subject, search(subject, seed, flags, is_safe=False)["finding"]) for seed in seeds]
             verdicts.append(sum(found) >= MIN_SHARE * len(seeds))
-        if arguments.part != "unsafe" and subject.has_safe_setting:
+        if arguments.setting != "unsafe" and subject.has_safe_setting:
             verdicts.append(search(subject, seeds[0], flags, is_safe=True)["code"] == 0)
     sys.exit(0 if all(verdicts) else 1)
 

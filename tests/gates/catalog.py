@@ -13,6 +13,7 @@ FAULTS = "python -m tests.faults --part {part}/{parts}"
 FAULT_SAMPLES = 17
 HARMS = "python -m tests.harms --part {part}/{parts}"
 HARM_SAMPLES = 31
+REAL_SYSTEMS = "python -m tests.explore_real --part {part}/{parts}"
 POLICY_SPECS = "python -m tests.conformance_policy --part {part}/{parts}"
 
 RUNTIME_TESTS = (
@@ -182,7 +183,7 @@ RELEASE = (
     Suite("faults", "matrix", command=FAULTS, parts=10),
     Suite("harms", "plans", command=HARMS, parts=HARM_SAMPLES),
     Suite("explore", "proof", command="python -m tests.explore_proof --jobs 2", minutes=240),
-    Suite("explore", "real", command="python -m tests.explore_real", minutes=300),
+    Suite("explore", "real", command=REAL_SYSTEMS, parts=5, minutes=110),
     *map(_exploration, ("local", "fast", "servers", "ceph")),
     Suite("explore", "hosts", command="python -m tests.explore_hosts", minutes=75),
     Suite("network-matrix", "triples", NETWORK_MATRIX, f"env MOORINGS_MATRIX_STRENGTH=3 {PYTEST}", minutes=65),
