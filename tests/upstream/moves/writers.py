@@ -1,16 +1,22 @@
-"""Workloads that append numbers to their volume, and acknowledge each to a file outside it."""
+"""Workloads that append numbers to their volume, and acknowledge each to a file outside it.
+
+After a power cut, a line that was appended and not yet synced may read as zero bytes. Readers skip those, so it counts as never written.
+"""
 
 import json
 from itertools import pairwise
 
-SCRIPT = """
+SCRIPT = r"""
 trap exit TERM
 echo "start $(date +%s) $(cat /data/seed 2>/dev/null || echo empty)" >> "/outside/starts"
 test -e /data/seed || echo seeded > /data/seed
-number=$(tail -n 1 /data/log 2>/dev/null || echo 0)
+touch /data/log /outside/acknowledged
+sync /data /data/seed /outside /outside/starts
+number=$(tr -d '\0' < /data/log | tail -n 1)
 while true; do
   number=$((number + 1))
   echo $number >> /data/log && sync /data/log && echo "$number $(cut -d' ' -f1 /proc/uptime)" >> /outside/acknowledged
+  sync /outside/acknowledged
   sleep 0.05
 done
 """
@@ -62,7 +68,7 @@ class Writer:
 
     def outside(self, file):
         """Return the lines that its pods have written on any node."""
-        script = f"cat /opt/writers/{self.namespace}/{self.name}/{file} 2>/dev/null || true"
+        script = rf"cat /opt/writers/{self.namespace}/{self.name}/{file} 2>/dev/null | tr -d '\0'"
         return [line.split() for node in ("node-1", "node-2") for line in self.lab.node(node, "sh", "-c", script).splitlines()]
 
     def wait_for_writes(self):
@@ -80,7 +86,7 @@ class Writer:
         """A write that is lost would be made and acknowledged a second time."""
         self.wait_for_writes()
         acknowledged = sorted(int(number) for number, _ in self.outside("acknowledged"))
-        stored = list(map(int, self.run("cat /data/log").split()))
+        stored = list(map(int, self.run(r"tr -d '\0' < /data/log").split()))
         assert len(set(acknowledged)) == len(acknowledged), "a number was acknowledged twice"
         assert stored == list(range(1, len(stored) + 1))
         assert acknowledged[-1] <= stored[-1]
