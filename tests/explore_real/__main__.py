@@ -16,6 +16,8 @@ from .subjects import CLIENTS, SUBJECTS, Subject, prepare
 
 SEARCH_SECONDS = 600
 SHRINK_SECONDS = 300
+REPLAYS = 1
+"""The verdict does not depend on them, and each takes up to two minutes"""
 MAX_STEPS = 3
 MIN_SHARE = 0.8
 
@@ -24,7 +26,7 @@ def search(subject: Subject, seed: int, flags: list[str], *, is_safe: bool) -> d
     folder = prepare(subject)
     name = f"{'safe' if is_safe else 'seed'}-{seed}"
     variables = os.environ | {"MOORINGS_LAB_EGRESS": "closed", "PYTHONPATH": str(CLIENTS), "SAFE": "yes" if is_safe else ""}
-    limits = [f"--for={2 * SEARCH_SECONDS if is_safe else SEARCH_SECONDS}s", f"--shrink-for={SHRINK_SECONDS}s"]
+    limits = [f"--for={2 * SEARCH_SECONDS if is_safe else SEARCH_SECONDS}s", f"--shrink-for={SHRINK_SECONDS}s", f"--repeat={REPLAYS}"]
     command = [*MOORINGS, "explore", "-f", "cluster.yaml", "--check=checks.py", f"--seed={seed}", *limits, "-o", "json", *flags]
     with (folder / f"{name}.json").open("w") as output, (folder / f"{name}.log").open("w") as log:
         code = subprocess.run(command, cwd=folder, env=variables, stdout=output, stderr=log).returncode
