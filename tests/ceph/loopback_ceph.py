@@ -109,6 +109,9 @@ class Node:
     def daemons(self):
         return [int(file.read_text()) for file in self.root.glob("pool/*.pid")]
 
+    def fuse_clients(self):
+        return _clients("ceph-fuse", self.root)
+
     def leftovers(self):
         return [*self.process.leftovers(), *self.root.glob("pool/*.json"), *self.root.glob("pool/work/*"), *self.daemons()]
 

@@ -68,6 +68,7 @@ osd numa auto affinity = false
 [mds]
 mds data = {directory}/mds
 mds cache memory limit = 67108864
+{mds_settings}
 """
 
 
@@ -110,7 +111,14 @@ class Daemons:
         keyring = self.directory / "keyring"
         atomic_files.write(keyring, "".join(recipes.keyring_entry(name, caps) for name, caps in CAPS.items()).encode())
         draft = self.directory / "draft.conf"
-        text = CONFIGURATION.format(fsid=uuid.uuid4(), address=self.address, port=self.port, directory=self.directory, capacity=CAPACITY)
+        text = CONFIGURATION.format(
+            fsid=uuid.uuid4(),
+            address=self.address,
+            port=self.port,
+            directory=self.directory,
+            capacity=CAPACITY,
+            mds_settings=recipes.MDS_SETTINGS,
+        )
         atomic_files.write(draft, text.encode())
         _run([_program("ceph-mon"), "-c", str(draft), "-i", "a", "--mkfs", "--keyring", str(keyring)])
         _run([_program("ceph-osd"), "-c", str(draft), "-i", "0", "--mkfs", "--no-mon-config"])

@@ -75,6 +75,7 @@ def test_a_cluster_gets_ceph_and_a_second_run_changes_nothing(hosts):
     hosts.give(THREE)
     assert "volume/shared: ok" in hosts.says("cluster create")
     assert {(pool["size"], pool["min_size"]) for pool in hosts.ceph("osd pool ls detail")} == {(3, 2)}
+    assert hosts.ceph("config get mds")["defer_client_eviction_on_laggy_osds"]["value"] == "false"
     assert hosts.osds() == list(THREE)
     assert [hosts.signatures(host, B) for host in THREE] == [[]] * 3
     assert "already matches the file" in hosts.says("apply")

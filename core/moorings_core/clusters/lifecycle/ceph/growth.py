@@ -32,6 +32,8 @@ osd_pool_default_min_size = {own_ceph.COPIES_FOR_A_WRITE}
 [mon]
 auth_allow_insecure_global_id_reclaim = false
 mon_data_avail_warn = 10
+[mds]
+{recipes.MDS_SETTINGS}
 """
 """`ceph config assimilate-conf` keeps a value that the user has set. Images may fill the monitors' disk beyond Ceph's default of 30%"""
 

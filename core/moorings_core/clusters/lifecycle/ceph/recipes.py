@@ -14,6 +14,8 @@ RBD_USER = "moorings"
 CEPHFS_USER = "moorings-fs"
 ACTIVE_MDS = "up:active"
 """A mount fails at once while the file system has no rank. Source: `is_cluster_available` in Ceph's src/mds/MDSMap.cc"""
+MDS_SETTINGS = "defer_client_eviction_on_laggy_osds = false"
+"""Ceph 16.2.15 otherwise evicts no dead client once an OSD has been laggy, so its files stay blocked. Source: Ceph's issue 64685"""
 CAPS = {
     "mon": {"mon": "allow *"},
     "admin": {"mon": "allow *", "osd": "allow *", "mds": "allow *", "mgr": "allow *"},
