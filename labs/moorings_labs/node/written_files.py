@@ -35,8 +35,15 @@ def release_loops(pid: int, node_root: Path) -> None:
     for file in below(pid, node_root, Path("/")) if names else ():
         if file.name in names:
             with suppress(OSError):  # deleted meanwhile
-                status = os.lstat(f"/proc/{pid}/root{file}")
-                loop_devices.detach((status.st_dev, status.st_ino), file.name)
+                _release_loop(Path(f"/proc/{pid}/root{file}"))
+
+
+def _release_loop(file: Path) -> None:
+    if file.suffix == loop_devices.SERVED:  # its status would come from a process of the node, which may be frozen
+        loop_devices.detach_named(file.name)
+        return
+    status = file.lstat()
+    loop_devices.detach((status.st_dev, status.st_ino), file.name)
 
 
 def release_left_loops(node_root: Path) -> None:

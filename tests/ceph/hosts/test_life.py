@@ -4,6 +4,8 @@ from pathlib import Path
 
 import pytest
 
+from moorings_core.kernel import loop_devices
+
 from .site import IDLE, PATIENCE, A, B, site
 
 pytestmark = [pytest.mark.lab, pytest.mark.long, pytest.mark.full_setup, pytest.mark.timeout(1800)]
@@ -82,6 +84,18 @@ def test_a_cluster_gets_ceph_and_a_second_run_changes_nothing(hosts):
     hosts.apply(NOTES, "statefulset/notes")
     write_note(hosts)
     hosts.wait_until_well()
+
+
+def test_a_frozen_host_powers_off_although_it_serves_a_volume(hosts):
+    host = hosts.items("pods")["notes-0"]["spec"]["nodeName"]
+    [file] = hosts.on(host, "grep -o '[0-9a-f]*[.]fuse' /proc/self/mountinfo").stdout.split()
+    assert loop_devices.named(file)
+    with hosts.lab.fault("freeze", host):
+        hosts.power_off(host)
+    hosts.lab.wait_for("its loop device is detached", lambda: not loop_devices.named(file))
+    hosts.power_on(host)
+    hosts.wait_until_well()
+    assert_note_is_whole(hosts)
 
 
 def test_a_disk_is_recognized_after_its_name_has_changed(hosts):
