@@ -49,6 +49,8 @@ class Load:
 
     async def watch(self, since: str) -> None:
         async for event in self.client.watch(CONFIG_MAPS, "default", since=since):
+            if event.type == "BOOKMARK":
+                continue
             metadata = event.object["metadata"]
             self.seen.append((metadata["name"], metadata["resourceVersion"]))
 
