@@ -135,10 +135,10 @@ def hold_slowly(lab, namespace):
     return database
 
 
-def require_completion(lab, namespace, database):
+def require_completion(lab, namespace, database, after_power_cut=False):
     lab.wait_for("the move to complete", lambda: status(lab, namespace)["phase"] == "Completed", 400)
     assert status(lab, namespace)["attempt"] > 1
-    database.require_all_data()
+    database.require_all_data(after_power_cut)
     assert class_of_database(lab, namespace) == "image"
 
 
@@ -155,7 +155,7 @@ def test_the_node_loses_power_while_the_pods_are_held(lab, namespace):
     lab.moorings("node", "poweroff", "node-2")
     lab.wait_for("the hold to end", lambda: status(lab, namespace)["phase"] == "Copying", 180)
     lab.moorings("node", "start", "node-2", timeout=300)
-    require_completion(lab, namespace, database)
+    require_completion(lab, namespace, database, after_power_cut=True)
 
 
 def test_a_namespace_that_is_deleted_during_the_switch_goes(lab, without_controller):

@@ -1,6 +1,6 @@
 """Workloads that append numbers to their volume, and acknowledge each to a file outside it.
 
-After a power cut, a line that was appended and not yet synced may read as zero bytes. Readers skip those, so it counts as never written.
+After a power cut, a line that was appended and not yet synced may read as zero bytes, and counts as never written.
 """
 
 import json
@@ -82,11 +82,14 @@ class Writer:
 
         return self.lab.exec(self.lab.wait_for("its pod", running, 120)[0], "sh", "-ec", script, namespace=self.namespace).stdout
 
-    def require_all_data(self):
+    def require_all_data(self, after_power_cut=False):
         """A write that is lost would be made and acknowledged a second time."""
         self.wait_for_writes()
         acknowledged = sorted(int(number) for number, _ in self.outside("acknowledged"))
-        stored = list(map(int, self.run(r"tr -d '\0' < /data/log").split()))
+        log = self.run("cat /data/log")
+        if after_power_cut:
+            log = log.replace("\0", "")
+        stored = list(map(int, log.split()))
         assert len(set(acknowledged)) == len(acknowledged), "a number was acknowledged twice"
         assert stored == list(range(1, len(stored) + 1))
         assert acknowledged[-1] <= stored[-1]
