@@ -218,16 +218,28 @@ def test_a_replica_is_not_deleted_while_its_stateful_set_would_not_replace_it(la
     lab.kubectl("wait", "volumemoves", "--all", "-n", namespace, "--for=jsonpath={.status.phase}=Completed", "--timeout=80s")
 
 
+def burstable_replica(lab, namespace):
+    """Return a pod that the namespace's ReplicaSet adopts, and that a quota of BestEffort pods does not count."""
+    [replica_set] = lab.get("replicasets", "-n", namespace)["items"]
+    pod = replica_set["spec"]["template"] | {"apiVersion": "v1", "kind": "Pod"}
+    pod["metadata"]["name"] = "adopted"
+    pod["spec"]["containers"][0]["resources"] = {"requests": {"cpu": "1m"}}
+    return pod
+
+
 def test_a_move_completes_only_when_all_pods_that_are_wanted_are_back(lab, namespace):
     manifest = writers.deployment(namespace, "app", terminationGracePeriodSeconds=1)
     manifest["spec"]["replicas"] = 2
     manifest["spec"]["template"]["spec"]["containers"][0]["command"] = ["sleep", "1d"]
     lab.apply(f"{json.dumps(writers.claim('app'))}\n---\n{json.dumps(manifest)}", namespace)
     lab.kubectl("rollout", "status", "deployment/app", "-n", namespace)
-    lab.kubectl("create", "quota", "one", "-n", namespace, "--hard=pods=1", "--scopes=BestEffort")
+    # A quota of one can admit two pods while its usage is recounted (kubernetes/kubernetes#123434), so the test supplies the one pod.
+    lab.kubectl("create", "quota", "none", "-n", namespace, "--hard=pods=0", "--scopes=BestEffort")
+    lab.kubectl("wait", "quota/none", "-n", namespace, "--for=jsonpath={.status.hard.pods}=0")
     lab.command("volume", "move", "app", "-n", namespace, "--class", "image", "--no-wait")
     moves = ("wait", "volumemoves", "--all", "-n", namespace)
     lab.kubectl(*moves, "--for=jsonpath={.status.phase}=Resuming", "--timeout=80s")
+    lab.apply(json.dumps(burstable_replica(lab, namespace)), namespace)
     lab.kubectl("wait", "deployment/app", "-n", namespace, "--for=jsonpath={.status.readyReplicas}=1", "--timeout=80s")
     assert lab.kubectl(*moves, "--for=jsonpath={.status.phase}=Completed", "--timeout=8s", check=False).returncode
     lab.kubectl("scale", "deployment/app", "-n", namespace, "--replicas=1")
