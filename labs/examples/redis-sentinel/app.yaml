@@ -49,7 +49,8 @@ spec:
               'sentinel monitor main redis-0.redis.default.svc.cluster.local 6379 2' > /data/sentinel.conf
             sync /data/sentinel.conf /data
           fi
-          until nc redis-0.redis.default.svc.cluster.local 6379 </dev/null || grep -q myid /data/sentinel.conf; do sleep 1; done
+          # Only the first start waits. After a power cut, the name can point to an address that no longer answers.
+          until grep -q myid /data/sentinel.conf || nc -w 2 redis-0.redis.default.svc.cluster.local 6379 </dev/null; do sleep 1; done
           exec redis-server /data/sentinel.conf --sentinel
         readinessProbe: {tcpSocket: {port: 26379}, periodSeconds: 2}
         volumeMounts: [{name: data, mountPath: /data}]
