@@ -20,7 +20,7 @@ METALLB=v0.16.2
 CERT_MANAGER=v1.21.3
 CLOUD_PROVIDER_GCP=v0.28.2
 GCE_PD_CSI_DRIVER=v1.28.1
-CONTROLLER_RUNTIME=v0.25.2
+CONTROLLER_RUNTIME=v0.25.3
 CLOUD_PROVIDER_AWS=v1.37.1
 EBS_CSI_DRIVER=v1.63.0
 GATEWAY_API=v1.6.3
@@ -74,7 +74,7 @@ sidecars_module() {
 
 # The programs of published charts in one module, so that the Kubernetes packages are compiled once for all of them.
 charts_module() {
-    printf 'module moorings.dev/charts\n\ngo 1.26.0\n\nrequire (\n'
+    printf 'module moorings.dev/charts\n\ngo 1.27\n\nrequire (\n'
     printf '\t%s %s\n' github.com/bitnami/sealed-secrets $SEALED_SECRETS github.com/cloudnative-pg/cloudnative-pg $CLOUDNATIVE_PG \
         github.com/rancher/local-path-provisioner $LOCAL_PATH go.universe.tf/metallb $METALLB
     for package in api apimachinery apiserver apiextensions-apiserver client-go component-base; do printf '\tk8s.io/%s %s\n' "$package" "$STAGING"; done
@@ -121,7 +121,7 @@ build() {
     case "$1" in
     etcd)
         mkdir -p build/upstream/etcd-module
-        printf 'module moorings.dev/etcd\n\ngo 1.26\n\nrequire go.etcd.io/etcd/server/v3 %s\n' "$ETCD" >build/upstream/etcd-module/go.mod
+        printf 'module moorings.dev/etcd\n\ngo 1.27\n\nrequire go.etcd.io/etcd/server/v3 %s\n' "$ETCD" >build/upstream/etcd-module/go.mod
         (cd build/upstream/etcd-module && go build -ldflags "-s -w" -o "$target" go.etcd.io/etcd/server/v3)
         ;;
     e2e.test)
@@ -151,7 +151,7 @@ build() {
         module=github.com/containerd/containerd version=$CONTAINERD_1
         [ "$1" = containerd-2 ] && module=$module/v2 version=$CONTAINERD_2
         mkdir -p "$target-module" "$target.new"
-        printf 'module moorings.dev/containerd\n\ngo 1.26\n\nrequire %s %s\n' $module $version >"$target-module/go.mod"
+        printf 'module moorings.dev/containerd\n\ngo 1.27\n\nrequire %s %s\n' $module $version >"$target-module/go.mod"
         (cd "$target-module" && go build -tags no_btrfs,no_devmapper,no_zfs,no_aufs -ldflags "-s -w -X $module/version.Version=$version" \
             -o "$target.new" $module/cmd/containerd $module/cmd/containerd-shim-runc-v2 $module/cmd/ctr)
         mv "$target.new" "$target"
@@ -206,7 +206,7 @@ build() {
         ;;
     coredns) # the plugins that a cluster's DNS needs; the main function that names them is ours
         mkdir -p build/upstream/coredns-module
-        printf 'module moorings.dev/coredns\n\ngo 1.26\n\nrequire github.com/coredns/coredns %s\n' "$COREDNS" >build/upstream/coredns-module/go.mod
+        printf 'module moorings.dev/coredns\n\ngo 1.27\n\nrequire github.com/coredns/coredns %s\n' "$COREDNS" >build/upstream/coredns-module/go.mod
         cp tests/upstream/coredns/main.go build/upstream/coredns-module/
         (cd build/upstream/coredns-module && go build -ldflags "-s -w" -o "$target" .)
         ;;

@@ -1,12 +1,12 @@
 module moorings.dev/clients
 
-go 1.26.0
+go 1.27
 
 require (
 	k8s.io/api v0.37.2
 	k8s.io/apimachinery v0.37.2
 	k8s.io/client-go v0.37.2
-	sigs.k8s.io/controller-runtime v0.25.2
+	sigs.k8s.io/controller-runtime v0.25.3
 )
 
 require (
