@@ -355,7 +355,7 @@ def entry_of(attachment: Attachment) -> Entry:
 def attachment_of(entry: Entry) -> Attachment:
     """Return the attachment that a journal entry describes."""
     added = entry["add"]
-    fields = dict(added) | {
+    fields: Entry = dict(added) | {
         "key": AttachmentKey(*added["key"]), "addresses": tuple(added["addresses"]), "gateways": tuple(added["gateways"]),
         "ports": tuple(PortMapping(**port) for port in added["ports"]), "bandwidth": Bandwidth(**added.get("bandwidth", {})),
         "network": str(entry.get("network", "")),

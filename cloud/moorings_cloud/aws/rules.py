@@ -4,7 +4,7 @@ A group takes 60 rules for IPv4 and 60 for IPv6, where each range of ports count
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from ipaddress import collapse_addresses, ip_network
+from ipaddress import IPv4Network, IPv6Network, collapse_addresses, ip_network
 from typing import Any, NamedTuple
 
 from moorings_cloud.engine.errors import InvalidConfiguration
@@ -109,8 +109,8 @@ def merge_sources(sources: Collection[str]) -> list[str]:
             networks += [] if source in lists else [ip_network(source.strip(), strict=False)]
         except ValueError:
             raise InvalidConfiguration(f"loadBalancerSourceRanges: {source!r} is not a valid range such as 10.0.0.0/8") from None
-    four = collapse_addresses(each for each in networks if each.version == 4)
-    six = collapse_addresses(each for each in networks if each.version == 6)
+    four = collapse_addresses(each for each in networks if isinstance(each, IPv4Network))
+    six = collapse_addresses(each for each in networks if isinstance(each, IPv6Network))
     return [*map(str, four), *map(str, six), *sorted(lists)]
 
 

@@ -1,7 +1,7 @@
 """Which clients a Service admits to its load balancer, in any cloud. Pure."""
 
 from collections.abc import Collection
-from ipaddress import collapse_addresses, ip_network
+from ipaddress import IPv4Network, IPv6Network, collapse_addresses, ip_network
 
 from moorings_core.base.component_helpers.source_ranges import source_networks
 from moorings_core.ports.objects import Object, annotations_of
@@ -38,8 +38,8 @@ def covers(ranges: Collection[str], sources: Collection[str]) -> bool:
 
 def _merged(ranges: Collection[str]) -> list[object]:
     networks = [ip_network(text, strict=False) for text in ranges]
-    ipv4 = collapse_addresses(network for network in networks if network.version == 4)
-    ipv6 = collapse_addresses(network for network in networks if network.version == 6)
+    ipv4 = collapse_addresses(network for network in networks if isinstance(network, IPv4Network))
+    ipv6 = collapse_addresses(network for network in networks if isinstance(network, IPv6Network))
     return [*ipv4, *ipv6]
 
 

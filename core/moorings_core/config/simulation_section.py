@@ -118,7 +118,8 @@ def group(cursor: Cursor) -> SimulatedGroup:
         raise cursor.at("cpu").fail("expected at most 1000000 cores")
     own = values.get("taints", ())
     values["taints"] = own if any(entry["key"] == SIMULATED for entry in own) else (*SimulatedGroup().taints, *own)
-    return SimulatedGroup(**({"name": f"{prefix}-"} | values))
+    values.setdefault("name", f"{prefix}-")
+    return SimulatedGroup(**values)
 
 
 _POD_RULE = record(

@@ -1,6 +1,6 @@
 """Components handle Kubernetes objects as JSON trees, each identified by a resource and a key."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
@@ -144,8 +144,8 @@ def condition_of(obj: Object, kind: str) -> Object | None:
         obj: The object to read.
         kind: The condition's `type`, such as "Ready".
     """
-    condition: Object
-    for condition in (obj.get("status") or {}).get("conditions") or ():
+    conditions: Iterable[Object] = (obj.get("status") or {}).get("conditions") or ()
+    for condition in conditions:
         if condition.get("type") == kind:
             return condition
     return None

@@ -177,7 +177,8 @@ class CloudContract(Contract):
 
 
 async def _ask(cluster: InMemoryApi, name: str, **spec: Any) -> None:
-    await cluster.create(service(name, **{"type": "LoadBalancer"} | spec))
+    spec.setdefault("type", "LoadBalancer")
+    await cluster.create(service(name, **spec))
 
 
 async def _addresses(cluster: InMemoryApi, name: str) -> list[str]:

@@ -49,7 +49,7 @@ class CsiVolume:
         more |= {"volume_content_source": self._source} if self._source is not None else {}
         more |= {"parameters": self._driver.class_parameters, "secrets": self._driver.secrets}
         answer = await self._driver.call("CreateVolume", name=self._name, **more)
-        self.id, self._about = answer.volume.volume_id, dict(answer.volume.volume_context)
+        self.id, self._about = str(answer.volume.volume_id), dict(answer.volume.volume_context)
         return self.id
 
     async def publish(self, *, read_only: bool = False) -> Path:

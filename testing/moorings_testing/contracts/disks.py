@@ -159,9 +159,9 @@ class DisksContract(Contract):
         """Calls for one machine that come together all succeed, and each disk has a place of its own."""
         machine = disks.machine(machines[0]).id
         made = [disks.create(self.request(f"data-{n}", disks, machines)) for n in range(AT_ONCE)]
-        places = _at_once([lambda d=each: disks.attach(d.id, machine, read_only=False) for each in made])  # type: ignore[misc]
+        places = _at_once([lambda d=each: disks.attach(d.id, machine, read_only=False) for each in made])
         assert len({tuple(disks.device_paths(each.id, place)) for each, place in zip(made, places, strict=True)}) == AT_ONCE
-        _at_once([lambda d=each: disks.detach(d.id, machine) for each in made])  # type: ignore[misc]
+        _at_once([lambda d=each: disks.detach(d.id, machine) for each in made])
         assert not any(disks.get(each.id).attached for each in made)
 
     def test_what_is_gone_is_detached(self, disks: Disks, disk: Disk, machines: Sequence[str]) -> None:

@@ -47,7 +47,7 @@ class Issuer:
     def token(self, **claims: object) -> str:
         """Return a token for client "cluster", good for an hour where the claims say nothing else."""
         full = {"iss": self.url, "aud": "cluster", "sub": "7", "exp": int(time.time()) + 3600, **claims}
-        return jwt.encode(full, self._key, "RS256", {"kid": self._id} if self.names_keys else None)
+        return jwt.encode(full, jwt.Key.load(self._key, "RS256"), "RS256", {"kid": self._id} if self.names_keys else None)
 
     def close(self) -> None:
         """Go away; more than once is no harm."""

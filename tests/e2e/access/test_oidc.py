@@ -41,7 +41,8 @@ def test_only_valid_tokens_of_the_issuer_authenticate(own_server, issuer):
     claims = {"email": "ann@example.org", "email_verified": True, "groups": ["dev"], "team": "ops"}
     user = json.loads(whoami(own_server, issuer.token(**claims)))["status"]["userInfo"]
     assert user == {"username": "ann@example.org", "groups": ["oidc:dev", "system:authenticated"]}
-    stranger = rsa.generate_private_key(65537, 2048)
+    stranger = jwt.Key.load(rsa.generate_private_key(65537, 2048), "RS256")
+    own = jwt.Key.load(issuer._key, "RS256")
     now = int(time.time())
     for what, token in {
         "signed by somebody else": jwt.encode({"iss": issuer.url, "aud": "cluster", "exp": now + 60, **claims}, stranger, "RS256"),
@@ -52,7 +53,7 @@ def test_only_valid_tokens_of_the_issuer_authenticate(own_server, issuer):
         "with an address that nobody checked": issuer.token(**{**claims, "email_verified": False}),
         "without its user": issuer.token(groups=["dev"], team="ops"),
         "without a claim that is required": issuer.token(**{**claims, "team": "dev"}),
-        "without an end": jwt.encode({"iss": issuer.url, "aud": "cluster", **claims}, issuer._key, "RS256", {"kid": issuer._id}),
+        "without an end": jwt.encode({"iss": issuer.url, "aud": "cluster", **claims}, own, "RS256", {"kid": issuer._id}),
     }.items():
         assert "Unauthorized" in whoami(own_server, token), what
 

@@ -161,7 +161,7 @@ class _Tokens(_Page):
         claims = {"iss": "hub", "aud": "hub", "exp": int(time.time()) + 300, "access": access}
         certificate = self.server.world.certificate
         chain = [base64.b64encode(ssl.PEM_cert_to_DER_cert(certificate.cert_pem.decode())).decode()]
-        self.answer(json.dumps({"token": jwt.encode(claims, certificate.key_pem, "ES256", {"x5c": chain})}).encode())
+        self.answer(json.dumps({"token": jwt.encode(claims, jwt.Key.load(certificate.key_pem, "ES256"), "ES256", {"x5c": chain})}).encode())
 
 
 class _Blobs(_Page):

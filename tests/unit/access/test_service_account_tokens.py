@@ -166,7 +166,8 @@ def test_tokens_tolerate_a_minute_of_clock_skew(accounts, monkeypatch, ahead, go
 def test_a_forged_token_is_not_accepted_whatever_its_header_names(accounts, algorithm, kid):
     real = accounts.token(ACCOUNT, {}, [API], 3600)
     own = jwt.get_unverified_header(real)["kid"]
-    key = {"none": None, "HS256": own, "ES256": ec.generate_private_key(ec.SECP256R1())}[algorithm]
+    stranger = ec.generate_private_key(ec.SECP256R1())
+    key = {"none": None, "HS256": jwt.Key.load(own, "HS256"), "ES256": jwt.Key.load(stranger, "ES256")}[algorithm]
     forged = jwt.encode(jwt.decode(real, options={"verify_signature": False}), key, algorithm, {"kid": own if kid == "own" else kid})
     assert accounts.check(real, [API])
     with suppress(TokenRejected):

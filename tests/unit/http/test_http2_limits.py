@@ -57,7 +57,7 @@ ERRORS = {
     "large frame": (START + b"\x00\x40\x01" + bytes(6), "larger than 16384"),
     "short ping": (START + raw(6, 0, b"x"), ErrorCodes.FRAME_SIZE_ERROR),
     "odd settings": (START + raw(4, 0, b"x"), ErrorCodes.FRAME_SIZE_ERROR),
-    "invalid setting": (START + f.SettingsFrame(settings={4: 2**31}).serialize(), ErrorCodes.FLOW_CONTROL_ERROR),
+    "invalid setting": (START + raw(4, 0, b"\x00\x04\x80\x00\x00\x00"), ErrorCodes.FLOW_CONTROL_ERROR),
     "data on 0": (START + raw(0), ErrorCodes.PROTOCOL_ERROR),
     "push": (START + raw(5, 1, bytes(4)), "not allowed"),
     "idle stream": (START + f.RstStreamFrame(7).serialize(), ErrorCodes.PROTOCOL_ERROR),

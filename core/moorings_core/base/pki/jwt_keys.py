@@ -55,8 +55,9 @@ class TokenSigner:
         """Whether a token names one of the keys; it is not verified."""
         return _key_id(token) in self._public
 
-    def _key_for(self, token: str) -> ec.EllipticCurvePublicKey:
-        return self._public.get(_key_id(token) if len(self._public) > 1 else "") or self._public[self.key_id]
+    def _key_for(self, token: str) -> jwt.Key:
+        key = self._public.get(_key_id(token) if len(self._public) > 1 else "") or self._public[self.key_id]
+        return jwt.Key.load(key, ALGORITHM)
 
     @classmethod
     def load_or_create(cls, path: Path, issuer: str) -> TokenSigner:
@@ -69,7 +70,7 @@ class TokenSigner:
 
     def sign(self, claims: Claims) -> str:
         """Return a token with these claims; `iss` is set, `exp` and `aud` are the caller's to give."""
-        return jwt.encode({"iss": self.issuer, **claims}, self._private, ALGORITHM, {"kid": self.key_id})
+        return jwt.encode({"iss": self.issuer, **claims}, jwt.Key.load(self._private, ALGORITHM), headers={"kid": self.key_id})
 
     def verify(self, token: str, audiences: Sequence[str] = ()) -> Claims:
         """Return the claims of a valid token, for any audience when none is given. Raises InvalidToken."""

@@ -39,7 +39,7 @@ class DiskProbe:
         """Create the claim and the Deployment, and wait for the pod."""
         claim = {"storageClassName": self.storage_class, "accessModes": ["ReadWriteOnce"], **_request(size), **source}
         await self._create(PERSISTENT_VOLUME_CLAIMS, claim)
-        pod = probe_spec(self.options.check_image or IMAGE, STAY, "") | {"restartPolicy": "Always"}
+        pod: Object = probe_spec(self.options.check_image or IMAGE, STAY, "") | {"restartPolicy": "Always"}
         pod["volumes"].append({"name": "data", "persistentVolumeClaim": {"claimName": self.name}})
         pod["containers"][0]["volumeMounts"].append({"name": "data", "mountPath": "/data"})
         labels = {"app": self.name}

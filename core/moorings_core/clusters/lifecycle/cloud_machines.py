@@ -154,7 +154,8 @@ class CloudMachines:
         """Create the SSH key, and all that machines need. Raises MooringsError."""
         context = ProvisioningContext(self._file.config, self.uid, self.logins.user, self.logins.public_key())
         self.provisioner = await in_thread(partial(self._backend.create, context))
-        return await in_thread(self.provisioner.ensure_infrastructure)
+        settings: ClusterSettings = await in_thread(self.provisioner.ensure_infrastructure)
+        return settings
 
     async def launch(self, plan: PoolPlan, joined: Collection[str] = (), *, is_urgent: bool = False) -> list[Target]:
         """Create and start the plan's machines, and return those that run. Raises StepFailed.

@@ -9,6 +9,7 @@ import asyncio
 import sys
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import cast
 
 from moorings_core.config import load_text, named_paths
 from moorings_core.config.backends import registered
@@ -47,12 +48,9 @@ def target_of(config: BackupsConfig, cluster: ClusterConfig | None = None) -> Ba
         named_paths.share(Path(config.to), create=True)
         return DirectoryTarget(Path(config.to))
     backend = registered("backup", config.scheme)
-    made: BackupTarget
     if cluster and hasattr(backend, "create_in_cloud"):
-        made = backend.create_in_cloud(config, cluster.cloud.backend, cluster.cloud.parameters)
-    else:
-        made = backend.create(config)
-    return made
+        return cast("BackupTarget", backend.create_in_cloud(config, cluster.cloud.backend, cluster.cloud.parameters))
+    return cast("BackupTarget", backend.create(config))
 
 
 async def _creation_time(config: ClusterConfig, data: Path) -> datetime:

@@ -165,7 +165,7 @@ class NodeStatus:
             return await self._client.create(NODES, node)
         except AlreadyExists:
             there = await self._client.get(NODES, self._facts.name)
-            patch = {"metadata": known | {"labels": {**own, **node_labels.changed(given, there)}}}
+            patch: Object = {"metadata": known | {"labels": {**own, **node_labels.changed(given, there)}}}
             if machine_id and not spec_of(there).get("providerID"):  # the API lets it be set once
                 patch["spec"] = machine_id
         try:

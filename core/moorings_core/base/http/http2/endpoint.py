@@ -13,7 +13,7 @@ from h2.errors import ErrorCodes
 from h2.events import Event
 from h2.exceptions import DenialOfServiceError, ProtocolError
 from h2.settings import SettingCodes
-from hyperframe.exceptions import HyperframeError
+from hyperframe.exceptions import HyperframeError, InvalidDataError
 from hyperframe.frame import Frame, GoAwayFrame, SettingsFrame
 
 from moorings_core.base.limits import HTTP2_CONTROL_SECONDS, MAX_HTTP2_CONTROL_FRAMES, MAX_HTTP2_SETTINGS
@@ -81,7 +81,12 @@ class Http2Endpoint(asyncio.Protocol, ABC):
 
     def _events_of(self, frame: RawFrame) -> list[Event]:
         """Give a frame to `h2` and write its answer. Raises ProtocolError."""
-        events = self.h2.receive_data(frame.data)
+        try:
+            events = self.h2.receive_data(frame.data)
+        except ProtocolError as error:
+            if isinstance(error.__cause__, InvalidDataError):  # h2 4.4 drops the code that RFC 9113 section 6.5.2 requires
+                error.error_code = ErrorCodes(error.__cause__.error_code)
+            raise
         if len(self.h2.remote_settings) > MAX_HTTP2_SETTINGS:
             raise DenialOfServiceError(f"more than {MAX_HTTP2_SETTINGS} different settings")
         self.write()

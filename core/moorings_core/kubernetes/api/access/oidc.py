@@ -133,15 +133,15 @@ class OidcIssuer:
     def _claims(self, token: str, keys: Sequence[jwt.PyJWK]) -> Mapping[str, Any]:
         config = self._config
         options: Any = {"require": ["exp", "iss", "aud"], "verify_iat": False}
+        algorithm = str(jwt.get_unverified_header(token).get("alg"))
         for key in keys:
-            algorithms = [name for name in config.signing_algorithms if KEY_TYPES[name[0]] == key.key_type]
-            if not algorithms:
+            if algorithm not in config.signing_algorithms or KEY_TYPES[algorithm[0]] != key.key_type:
                 continue
             try:
                 claims: Mapping[str, Any] = jwt.decode(
                     token,
-                    key.key,
-                    algorithms,
+                    jwt.Key.load(key.key, algorithm),
+                    [algorithm],
                     audience=config.client_id,
                     issuer=config.issuer,
                     options=options,

@@ -145,5 +145,6 @@ class GradualDecoder(json.JSONDecoder):
     """The standard decoder with its scanner in Python instead of C."""
 
     def __init__(self, **options: Any) -> None:
-        super().__init__(**{"object_pairs_hook": _gradually} | options)
+        options.setdefault("object_pairs_hook", _gradually)
+        super().__init__(**options)
         self.scan_once = json.scanner.py_make_scanner(self)  # type: ignore[attr-defined]

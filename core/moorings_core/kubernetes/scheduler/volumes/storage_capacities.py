@@ -35,7 +35,8 @@ class ClassCapacities:
 
     def totals(self, size: int, columns: NodeInfoTable) -> Integers:
         """Return for each node the bytes of the capacity that such a volume would count against; -1 where none suffices."""
-        return np.append(self._totals, -1)[self.all.first(columns, np.array(self._limits) >= size)]
+        totals: Integers = np.append(self._totals, -1)
+        return totals[self.all.first(columns, np.array(self._limits) >= size)]
 
 
 class StorageCapacities:

@@ -43,7 +43,7 @@ class UnboundClaims:
                 yield binding.NOT_AFFINE, np.arange(self._columns.capacity) != self._columns.index.get(selected, -1)
         yield binding.NO_VOLUME, self._unreachable
         for claim, storage_class in self._claims.waiting:
-            unmatched = self._sizes.get(name_of(claim), self._none) < 0
+            unmatched: Booleans = self._sizes.get(name_of(claim), self._none) < 0
             yield from ((reason, nodes & unmatched) for reason, nodes in self._against_provisioning(claim, storage_class))
 
     def _against_provisioning(self, claim: Object, storage_class: Object) -> Iterator[tuple[str, Booleans]]:
@@ -84,7 +84,7 @@ class UnboundClaims:
             requested += float(claim_size(claim)) * (exists | provisioned)
             counted |= exists | provisioned
         percent = np.where(capacity > 0, np.minimum(requested * 100 / np.maximum(capacity, 1), 100), 100)
-        return np.where(counted, percent.astype(np.int64), -1)
+        return np.where(counted, percent, -1).astype(np.int64)
 
 
 @functools.lru_cache(maxsize=16)

@@ -282,8 +282,9 @@ def _declared_device(device: Object, path: Path) -> list[FieldError]:
 
 def _moved(after: Object, before: Object) -> list[FieldError]:
     """Validate that the driver, pool and node fields are unchanged."""
+    pool, former_pool = after.get("pool") or {}, before.get("pool") or {}
     pairs = [
-        (SPEC / "pool" / "name", *((spec.get("pool") or {}).get("name", "") for spec in (after, before))),
+        (SPEC / "pool" / "name", pool.get("name", ""), former_pool.get("name", "")),
         (SPEC / "driver", after.get("driver", ""), before.get("driver", "")),
         (SPEC / "nodeName", after.get("nodeName"), before.get("nodeName")),
     ]
