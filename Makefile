@@ -66,7 +66,7 @@ lab-image:  ## build build/image/moorings-labs.tar, in which labs run; IMAGE=nam
 	@TARGET=labs scripts/image.sh
 
 docs: python  ## build the manual as a site in build/site; a broken link fails it
-	@UV_PROJECT_ENVIRONMENT=build/docs-environment NO_MKDOCS_2_WARNING=1 uv run -q --frozen --only-group docs mkdocs build --strict
+	@UV_PROJECT_ENVIRONMENT=build/docs-environment NO_MKDOCS_2_WARNING=1 uv run -q --frozen --python .venv --only-group docs mkdocs build --strict
 	@echo 'To read it: python3 -m http.server -d build/site -b 127.0.0.1'
 
 cli-reference: python  ## write the generated pages of docs/reference, and the image's packages
@@ -159,7 +159,7 @@ faults: python  ## inject every fault into a lab under load, or only CELLS='agen
 	@$(ALL) $@ --arguments='$(CELLS)'
 
 fuzz: python  ## fuzz each parser with atheris for ten minutes, or FUZZ='http2 --seconds 60'
-	@uv sync -q --frozen --inexact --group fuzz
+	@uv sync -q --frozen --python .venv --inexact --group fuzz
 	@python -m tests.fuzz $(FUZZ)
 
 upgrades: python  ## upgrade and downgrade a lab of each release under load; needs the git history

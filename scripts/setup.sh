@@ -33,11 +33,11 @@ RESTIC=github.com/restic/restic/cmd/restic@v0.18.1
 CNITOOL=github.com/containernetworking/cni/cnitool@v1.3.1
 CNI_PLUGINS=github.com/containernetworking/plugins
 CNI_PLUGINS_VERSION=v1.9.1
-GO_TOOLCHAIN=v0.0.1-go1.26.8.linux-amd64
-GO_TOOLCHAIN_SUM=h1:ZOmGe1OnfREDMIdb1Qi4G9JSuDPBLGExZMQ4nis1RXM=  # as `go mod download -json golang.org/toolchain@VERSION` prints it
+GO_TOOLCHAIN=v0.0.1-go1.27.5.linux-amd64
+GO_TOOLCHAIN_SUM=h1:sPYjVmg/vHAi/rEghTfQ5CSKqd8QbAv6L5gH4KGPkms=  # as `go mod download -json golang.org/toolchain@VERSION` prints it
 if [ "$(uname -m)" = aarch64 ]; then
     GO_TOOLCHAIN=${GO_TOOLCHAIN%amd64}arm64
-    GO_TOOLCHAIN_SUM=h1:sYL/O6MqS68ML0kjsQ36WoYIpJqkw60TxizWUYUKQMc=
+    GO_TOOLCHAIN_SUM=h1:xqtd9UKflCdYzddKKf91/hK230lMTqlPHPimV/aLMlw=
 fi
 MODULES="$CNI_PLUGINS@$CNI_PLUGINS_VERSION k8s.io/kubernetes@v1.37.2 k8s.io/api@v0.37.2 k8s.io/apimachinery@v0.37.2 k8s.io/apiextensions-apiserver@v0.37.2 k8s.io/kube-aggregator@v0.37.2 github.com/coredns/coredns@v1.15.0 sigs.k8s.io/gateway-api@v1.6.3"
 
@@ -46,6 +46,8 @@ fail() { say "$@" >&2; exit 1; }
 wanted() { case " $groups " in *" $1 "*) return 0 ;; *) return 1 ;; esac; }
 
 . scripts/packages.sh
+
+is_supported_python() { "$1" -c 'import sys; sys.exit(not (3, 11) <= sys.version_info < (3, 15))' 2>/dev/null; }
 
 python_environment() {
     uv=uv
@@ -57,9 +59,9 @@ python_environment() {
             build/uv/bin/pip install -q --disable-pip-version-check --require-hashes -r scripts/uv-requirements.txt
         fi
     fi
-    # The distribution's Python is compiled with profiles: others that may stand first in PATH take half as long again for the same
-    # work. Where its version is not supported, as on Ubuntu 22.04, uv chooses one.
-    if [ -z "${UV_PYTHON:-}" ] && /usr/bin/python3 -c 'import sys; sys.exit(not (3, 11) <= sys.version_info < (3, 15))' 2>/dev/null; then
+    # Where the version in .python-version is not installed, the distribution's Python saves a download from outside the package indexes.
+    # Where that is not supported either, as on Ubuntu 22.04, uv downloads one.
+    if [ -z "${UV_PYTHON:-}" ] && ! "$uv" python find >/dev/null 2>&1 && is_supported_python /usr/bin/python3; then
         export UV_PYTHON=/usr/bin/python3
     fi
     # libvirt's binding is compiled against the machine's libvirt, where all that this needs is there.

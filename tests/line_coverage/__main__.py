@@ -21,7 +21,7 @@ MODULE, HOOK = SITE / "_moorings_coverage.py", SITE / "_moorings_coverage.pth"
 
 def start() -> None:
     if sys.version_info < (3, 12):
-        sys.exit("measuring needs Python 3.12 or later: run `UV_PYTHON=3.12 make coverage`")
+        sys.exit("measuring needs Python 3.12 or later: run `UV_PYTHON=3.14 make coverage`")
     marks.create(DATA, sorted(ROOT.glob("*/moorings_*/**/*.py")))
     shutil.copy(recorder.__file__, MODULE)
     HOOK.write_text(f"import {MODULE.stem}; {MODULE.stem}.start({str(DATA)!r})\n")
