@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import inspect
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
@@ -65,7 +66,7 @@ class CloudContract(Contract):
             cloud_component(self.backend, context, config.cloud.parameters),
             cloud_controller(self.backend, cluster.client, config),
         ):
-            assert half is None or asyncio.iscoroutinefunction(half.run)
+            assert half is None or inspect.iscoroutinefunction(half.run)
         assert cluster.core.store.revision == before
 
     async def test_wrong_parameters_are_refused_by_field_before_anything_runs(self, cluster: InMemoryApi) -> None:
