@@ -142,3 +142,16 @@ def test_another_version_is_taken_only_if_the_index_lists_it(tmp_path, monkeypat
     with pytest.raises(BundleError) as error:
         downloads.download("rope==2", DEBIAN)
     assert isinstance(error.value, downloads.NoSuchVersion) == is_listed
+
+
+@pytest.mark.slow
+def test_a_version_that_the_index_lacks_is_remembered_but_not_an_absent_index(tmp_path, monkeypatch):
+    for name, value in {"XDG_CACHE_HOME": tmp_path, "PIP_NO_INDEX": 1, "PIP_FIND_LINKS": tmp_path}.items():
+        monkeypatch.setenv(name, str(value))
+    for _ in range(2):
+        with pytest.raises(BundleError):
+            downloads.download_if_listed("rope==2", DEBIAN)
+    other_version = wheel(tmp_path, "rope")
+    assert downloads.download_if_listed("rope==2", DEBIAN) is None
+    other_version.path.unlink()
+    assert downloads.download_if_listed("rope==2", DEBIAN) is None

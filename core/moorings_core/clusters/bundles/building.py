@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
-from contextlib import suppress
 from importlib import metadata
 from pathlib import Path
 
@@ -96,6 +95,6 @@ class _Closure:
         if installed is not None and requirement.specifier.contains(installed.version, prereleases=True):
             if self._platform.runs(repacking.tags_of(installed)) and (wheel := repacking.cached_wheel(installed)).runs_on(self._platform):
                 return wheel
-            with suppress(downloads.NoSuchVersion):
-                return downloads.download(f"{requirement.name}=={installed.version}", self._platform)
+            if same_version := downloads.download_if_listed(f"{requirement.name}=={installed.version}", self._platform):
+                return same_version
         return downloads.download(f"{requirement.name}{requirement.specifier}", self._platform)

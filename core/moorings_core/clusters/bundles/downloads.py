@@ -28,7 +28,7 @@ class NoSuchVersion(BundleError):
 
 def download(requirement: str, platform: Platform) -> Wheel:
     """Return the wheel for a requirement such as "numpy==2.3.1", without its dependencies. Raises BundleError, OSError."""
-    directory = cache_directory() / hashlib.sha256(f"{requirement} {platform!r}".encode()).hexdigest()[:16]
+    directory = _directory_for(requirement, platform)
     if not any(directory.glob("*.whl")):
         directory.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=directory) as scratch:
@@ -36,6 +36,22 @@ def download(requirement: str, platform: Platform) -> Wheel:
             for file in Path(scratch).glob("*.whl"):
                 file.replace(directory / file.name)
     return Wheel.read(max(directory.glob("*.whl")))
+
+
+def download_if_listed(requirement: str, platform: Platform) -> Wheel | None:
+    """Like `download`, but return None if the index has only other versions. The cache keeps that too, so a second run needs no index."""
+    marker = _directory_for(requirement, platform) / "no-such-version"
+    if marker.exists():
+        return None
+    try:
+        return download(requirement, platform)
+    except NoSuchVersion:
+        marker.touch()
+        return None
+
+
+def _directory_for(requirement: str, platform: Platform) -> Path:
+    return cache_directory() / hashlib.sha256(f"{requirement} {platform!r}".encode()).hexdigest()[:16]
 
 
 def _run_pip(requirement: str, platform: Platform, directory: str) -> None:
