@@ -6,6 +6,7 @@ import os
 import selectors
 import socket
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 from moorings_core.kernel.namespaces import call_in
@@ -97,16 +98,17 @@ def ask_tcp(netns: str, target: str, port: int = 7777, size: int = 1000, timeout
     """Send size bytes and have them back; return the source address that the server saw."""
 
     def work() -> str:
-        with socket.create_connection((target, port), timeout=timeout) as sock:
+        with socket.create_connection((target, port), timeout=timeout) as sock, ThreadPoolExecutor(1) as sender:
             who = b""
             while not who.endswith(b"\n"):
-                who += sock.recv(1)
+                if not (part := sock.recv(1)):
+                    raise ConnectionError("the server closed the connection before its greeting")
+                who += part
             payload, got = os.urandom(size), b""
-            sender = threading.Thread(target=sock.sendall, args=(payload,))
-            sender.start()
+            sending = sender.submit(sock.sendall, payload)
             while len(got) < size and (part := sock.recv(1 << 16)):
                 got += part
-            sender.join()
+            sending.result()  # only one call reports a reset, and the other then sees the end of the stream
             assert got == payload
             return who.decode().strip()
 
