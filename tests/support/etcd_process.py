@@ -7,6 +7,7 @@ import shutil
 import socket
 import subprocess
 import time
+import urllib.error
 import urllib.request
 from pathlib import Path
 
@@ -66,6 +67,9 @@ class Etcd:
         try:
             with urllib.request.urlopen(f"{self.endpoint}/health", timeout=2) as answer:
                 return b'"true"' in answer.read()
+        except urllib.error.HTTPError as error:
+            error.close()
+            return False
         except OSError:
             return False
 

@@ -116,6 +116,7 @@ class Registry:
             with urllib.request.urlopen(f"http://{self.address}/v2/", timeout=2) as answer:
                 return bool(answer.status == 200)
         except urllib.error.HTTPError as error:
+            error.close()
             return error.code == 401
         except OSError:
             return False

@@ -10,6 +10,7 @@ import re
 import shutil
 import signal
 import time
+import urllib.error
 import urllib.request
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
@@ -120,8 +121,12 @@ class ThreeServers:
 
 
 def _post(host: str, call: str, body: dict) -> dict:
-    with urllib.request.urlopen(f"http://{SERVERS[host]}:2379/v3/maintenance/{call}", json.dumps(body).encode(), timeout=5) as answer:
-        return json.load(answer)
+    try:
+        with urllib.request.urlopen(f"http://{SERVERS[host]}:2379/v3/maintenance/{call}", json.dumps(body).encode(), timeout=5) as answer:
+            return json.load(answer)
+    except urllib.error.HTTPError as error:
+        error.close()
+        raise
 
 
 class Load:

@@ -12,6 +12,7 @@ import json
 import ssl
 import threading
 import time
+import urllib.error
 import urllib.request
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -161,8 +162,12 @@ class OidcIssuer:
     def _fetch(self, url: str) -> dict[str, Any]:
         """Return a document of the issuer. Raises OSError, ValueError."""
         opener = urllib.request.build_opener(_HttpsOnly, urllib.request.HTTPSHandler(context=self._tls))
-        with opener.open(url, timeout=FETCH_SECONDS) as answer:
-            text = answer.read(MAX_ISSUER_DOCUMENT_BYTES + 1)
+        try:
+            with opener.open(url, timeout=FETCH_SECONDS) as answer:
+                text = answer.read(MAX_ISSUER_DOCUMENT_BYTES + 1)
+        except urllib.error.HTTPError as error:
+            error.close()  # it holds the connection
+            raise
         if len(text) > MAX_ISSUER_DOCUMENT_BYTES:
             raise ValueError(f"{url} has more than {MAX_ISSUER_DOCUMENT_BYTES} bytes")
         document = json.loads(text)
