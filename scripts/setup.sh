@@ -161,9 +161,9 @@ done
 for program in haproxy bird birdc sshd restic $ceph_programs; do
     [ ! -x "build/bin/$program" ] || ln -sf "../../build/bin/$program" .venv/bin/
 done
+if wanted quick || wanted ceph; then .venv/bin/python scripts/host_wheels.py; fi
 if wanted tests; then
     upstream_suites
-    .venv/bin/python scripts/host_wheels.py
 elif wanted go; then
     find_go || fail "Go is not installed, and no Go module proxy answers"
 fi
