@@ -24,6 +24,7 @@ from moorings_labs.image.image_archive import Image, write_archive
 from moorings_labs.pytest_plugin import temporary_lab
 from tests.e2e.lab import places
 from tests.e2e.lab.load_parts import pages
+from tests.support.shared_libraries import place_in_image
 
 from .report import figure
 
@@ -175,7 +176,7 @@ def _image(scratch: Path) -> Path:
     program = shutil.which("haproxy")
     if program is None:
         raise SystemExit("haproxy is missing: scripts/setup.sh tests")
-    libraries = {path[1:]: Path(path) for path in re.findall(r"\s(/\S+) \(", run(["ldd", program]).stdout)}
+    libraries = {place_in_image(path): Path(path) for path in re.findall(r"\s(/\S+) \(", run(["ldd", program]).stdout)}
     (scratch / "web.cfg").write_text(SERVER)
     files = libraries | {"bin/haproxy": Path(program), "etc/web.cfg": scratch / "web.cfg"}
     write_archive(scratch / "web.tar", Image((IMAGE,), files=files))

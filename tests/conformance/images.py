@@ -15,6 +15,7 @@ from pathlib import Path
 from moorings_core.base.pki.authority import Authority
 from moorings_labs.image import image_archive
 from moorings_labs.image.image_archive import Image
+from tests.support.shared_libraries import place_in_image
 
 from . import agnhost_registry, autoscaling, mock_driver, programs
 
@@ -124,7 +125,7 @@ def _owned_by_root(directory: Path) -> Path:
 def _with_libraries(found: dict[str, Path]) -> dict[str, Path]:
     for program in list(found.values()):
         linked = subprocess.run(["ldd", str(program)], capture_output=True, text=True, check=True).stdout
-        found |= {path.lstrip("/"): Path(path) for path in re.findall(r"(/\S+) \(0x", linked)}
+        found |= {place_in_image(path): Path(path) for path in re.findall(r"(/\S+) \(0x", linked)}
     return found
 
 

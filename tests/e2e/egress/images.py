@@ -13,6 +13,7 @@ import urllib.request
 from pathlib import Path
 
 from tests.support.installed import ROOT, SYSTEM_PATH
+from tests.support.shared_libraries import place_in_image
 
 OCI = "application/vnd.oci.image"
 PLATFORM = {"architecture": {"x86_64": "amd64", "aarch64": "arm64"}[platform.machine()], "os": "linux"}
@@ -30,7 +31,7 @@ def nginx():
     libraries = re.findall(r"/\S+", subprocess.run(["ldd", program], capture_output=True, text=True, check=True).stdout)
     return [
         {"bin/busybox": _program("busybox").read_bytes(), "etc/passwd": b"root:x:0:0::/:\n", "etc/group": b"root:x:0:\n"},
-        {library[1:]: Path(library).read_bytes() for library in libraries},
+        {place_in_image(library): Path(library).read_bytes() for library in libraries},
         {"usr/sbin/nginx": program.read_bytes(), "var/lib/nginx/tmp/.keep": b"", "var/log/nginx/.keep": b""},
         {"etc/nginx/nginx.conf": NGINX, "www/index.html": b"Welcome to nginx!"},
     ]

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from moorings_labs.image.image_archive import USERS, Image
+from tests.support.shared_libraries import place_in_image
 
 PACKAGES = Path(__file__).parents[4] / "build" / "postgresql"
 VERSION = next((path.name for path in PACKAGES.glob("usr/lib/postgresql/*")), "")
@@ -44,4 +45,4 @@ def libraries(programs: list[Path]) -> dict[str, Path]:
     command = ["ldd", *map(str, programs)]
     told = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60, env={"LD_LIBRARY_PATH": str(own)}).stdout
     found = re.findall(r"(?:=> |^\s+)(/\S+) \(0x", told, re.MULTILINE)
-    return {path.removeprefix(str(PACKAGES)).lstrip("/"): Path(path) for path in found}
+    return {place_in_image(path.removeprefix(str(PACKAGES))): Path(path) for path in found}
