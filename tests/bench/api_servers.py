@@ -72,7 +72,10 @@ class Server:
         try:
             with urllib.request.urlopen(f"https://127.0.0.1:{self.port}/readyz", context=tls, timeout=5) as answer:
                 return bool(answer.read() == b"ok")
-        except (OSError, urllib.error.URLError):
+        except urllib.error.HTTPError as error:
+            error.close()
+            return False
+        except OSError:
             return False
 
 
@@ -160,6 +163,8 @@ def _wait_etcd(url: str) -> None:
             with urllib.request.urlopen(f"{url}/health", timeout=5) as answer:
                 if answer.status == 200:
                     return
-        except OSError:
+        except OSError as error:
+            if isinstance(error, urllib.error.HTTPError):
+                error.close()
             time.sleep(0.02)
     raise SystemExit("etcd does not answer")
