@@ -13,14 +13,14 @@ from tests.support.pods import lab_pod
 
 WEB = "hostname > /tmp/index.html; echo started on $NODE; exec httpd -f -p 8080 -h /tmp"
 WEBHOOK = """
-import http.server, json, os, ssl, tempfile
+import ctypes, http.server, json, os, ssl, tempfile
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         review = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         review["response"] = {"uid": review.pop("request")["uid"], "allowed": False, "status": {"message": "no from " + os.environ["NODE"]}}
         body = json.dumps(review).encode()
         self.send_response(200); self.send_header("Content-Length", str(len(body))); self.end_headers(); self.wfile.write(body)
-pem = os.memfd_create("pem"); os.write(pem, os.environ["PEM"].encode())
+pem = ctypes.CDLL(None).memfd_create(b"pem", 0); os.write(pem, os.environ["PEM"].encode())
 tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER); tls.load_cert_chain(f"/proc/self/fd/{pem}")
 server = http.server.ThreadingHTTPServer(("", 8443), Handler)
 server.socket = tls.wrap_socket(server.socket, server_side=True)

@@ -16,6 +16,7 @@ import grpc.aio
 from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.base.protos.services import CONTROLLER, GROUP_CONTROLLER, IDENTITY, INVENTORY, NODE
 from moorings_core.kernel import device_mapper, loop_devices, mounts
+from tests.support import pidfds
 from tests.vm import machine
 
 from . import zygote
@@ -139,7 +140,7 @@ class DriverProcess:
 
 def _wait_for_end(pid: int, until: asyncio.Future[Any]) -> None:
     """Return when a process has ended, or when it no longer matters."""
-    descriptor = os.pidfd_open(pid)
+    descriptor = pidfds.open_process(pid)
     try:
         while not until.done() and not select.select([descriptor], [], [], 0.3 if machine.is_inside() else 0.01)[0]:
             pass

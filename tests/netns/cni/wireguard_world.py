@@ -11,6 +11,7 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 
 from cni_support import sh, until
+from tests.support import pidfds
 from tests.support.traffic import Echo, ask_udp
 
 from moorings_cni import wireguard_links
@@ -108,8 +109,8 @@ def daemons_of(node):
 
 def kill_daemon(node):
     (daemon,) = daemons_of(node)
-    process = os.pidfd_open(daemon)
-    signal.pidfd_send_signal(process, signal.SIGKILL)
+    process = pidfds.open_process(daemon)
+    pidfds.send_signal(process, signal.SIGKILL)
     assert select.select([process], [], [], 60)[0]
     os.close(process)
 
