@@ -7,7 +7,6 @@ import subprocess
 import sys
 import time
 import urllib.error
-import urllib.request
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -16,6 +15,7 @@ from pathlib import Path
 from moorings_core.base.pki.authority import Authority
 from moorings_core.base.pki.kubeconfig import kubeconfig
 from tests.differential.peers import TOKENS, free_port
+from tests.support.urls import open_url
 
 UPSTREAM = Path(__file__).parents[2] / "build" / "upstream"
 PROGRAMS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
@@ -70,12 +70,9 @@ class Server:
 
         tls = ssl.create_default_context(cafile=str(self.folder / "pki/ca.crt"))
         try:
-            with urllib.request.urlopen(f"https://127.0.0.1:{self.port}/readyz", context=tls, timeout=5) as answer:
+            with open_url(f"https://127.0.0.1:{self.port}/readyz", context=tls, timeout=5) as answer:
                 return bool(answer.read() == b"ok")
-        except urllib.error.HTTPError as error:
-            error.close()
-            return False
-        except OSError:
+        except (OSError, urllib.error.URLError):
             return False
 
 
@@ -160,11 +157,9 @@ def _wait_etcd(url: str) -> None:
     end = time.monotonic() + START_SECONDS
     while time.monotonic() < end:
         try:
-            with urllib.request.urlopen(f"{url}/health", timeout=5) as answer:
+            with open_url(f"{url}/health", timeout=5) as answer:
                 if answer.status == 200:
                     return
-        except OSError as error:
-            if isinstance(error, urllib.error.HTTPError):
-                error.close()
+        except OSError:
             time.sleep(0.02)
     raise SystemExit("etcd does not answer")

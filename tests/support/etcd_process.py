@@ -7,11 +7,10 @@ import shutil
 import socket
 import subprocess
 import time
-import urllib.error
-import urllib.request
 from pathlib import Path
 
 from moorings_core.base import patience
+from tests.support.urls import open_url
 
 HERE = Path(__file__).parents[2]
 STARTS_WITHIN = 90.0
@@ -65,11 +64,8 @@ class Etcd:
 
     def _healthy(self) -> bool:
         try:
-            with urllib.request.urlopen(f"{self.endpoint}/health", timeout=2) as answer:
+            with open_url(f"{self.endpoint}/health", timeout=2) as answer:
                 return b'"true"' in answer.read()
-        except urllib.error.HTTPError as error:
-            error.close()
-            return False
         except OSError:
             return False
 

@@ -20,6 +20,7 @@ from moorings_core.base import patience
 from moorings_labs import layout as layouts
 from moorings_labs.cluster import Cluster
 from moorings_labs.image import image_architecture
+from tests.support.urls import open_url
 
 from .etcd_process import HERE
 
@@ -113,10 +114,9 @@ class Registry:
     def answers(self) -> bool:
         """Whether it serves."""
         try:
-            with urllib.request.urlopen(f"http://{self.address}/v2/", timeout=2) as answer:
+            with open_url(f"http://{self.address}/v2/", timeout=2) as answer:
                 return bool(answer.status == 200)
         except urllib.error.HTTPError as error:
-            error.close()
             return error.code == 401
         except OSError:
             return False
@@ -128,7 +128,7 @@ def _digest(content: bytes) -> str:
 
 def _send(method: str, url: str, body: bytes = b"", kind: str = "application/octet-stream") -> str:
     """Return the answer's Location."""
-    with urllib.request.urlopen(urllib.request.Request(url, body, {"Content-Type": kind}, method=method), timeout=60) as answer:
+    with open_url(urllib.request.Request(url, body, {"Content-Type": kind}, method=method), timeout=60) as answer:
         return str(answer.headers["Location"])
 
 

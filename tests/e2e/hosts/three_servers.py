@@ -10,8 +10,6 @@ import re
 import shutil
 import signal
 import time
-import urllib.error
-import urllib.request
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
@@ -24,6 +22,7 @@ from moorings_core.ports.errors import AlreadyExists, ApiError, Expired, ServerT
 from moorings_labs.cluster import run
 from moorings_testing import until
 from tests.support.etcd_process import program
+from tests.support.urls import open_url
 
 from .hosts import CLUSTER, MOORINGS, NODE, READY, SERVER, Hosts, start_node
 
@@ -121,12 +120,8 @@ class ThreeServers:
 
 
 def _post(host: str, call: str, body: dict) -> dict:
-    try:
-        with urllib.request.urlopen(f"http://{SERVERS[host]}:2379/v3/maintenance/{call}", json.dumps(body).encode(), timeout=5) as answer:
-            return json.load(answer)
-    except urllib.error.HTTPError as error:
-        error.close()
-        raise
+    with open_url(f"http://{SERVERS[host]}:2379/v3/maintenance/{call}", json.dumps(body).encode(), timeout=5) as answer:
+        return json.load(answer)
 
 
 class Load:
