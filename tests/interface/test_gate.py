@@ -37,10 +37,10 @@ def test_every_record_is_in_the_gate():
     assert set(RECORDS.iterdir()) == {release.file for release in RELEASES}
 
 
-def own_lines(record):
-    """Leave out two classes of the standard library, whose signatures differ between versions of Python."""
+def comparable_lines(record):
+    """Leave out the signatures of two classes of the standard library, which differ between versions of Python."""
     foreign = ('"python moorings_labs.host.doctor:Path"', '"python moorings_labs.host.doctor:ThreadPoolExecutor"')
-    return [line for line in record.splitlines() if not line.startswith(foreign)]
+    return [line.partition('"signature"')[0] if line.startswith(foreign) else line for line in record.splitlines()]
 
 
 @pytest.mark.long
@@ -48,7 +48,7 @@ def own_lines(record):
 def test_the_record_matches_the_commit_and_covers_its_documentation(release):
     if subprocess.run(["git", "cat-file", "-e", f"{release.commit}^{{commit}}"], cwd=snapshot.ROOT, capture_output=True).returncode:
         pytest.skip("needs the repository's history: git fetch --unshallow")
-    assert own_lines(release.record_from_history()) == own_lines(release.file.read_text())
+    assert comparable_lines(release.record_from_history()) == comparable_lines(release.file.read_text())
 
     pages = subprocess.check_output(["git", "grep", "-h", "moorings_", release.commit, "--", "*.md"], cwd=snapshot.ROOT, text=True)
     documented = set(re.findall(r"moorings_[a-z]+(?:\.\w+)+", pages.replace(" import ", ".")))
