@@ -120,6 +120,7 @@ class CloudService:
         self._disks.store({**self._state.disks, **state.disks})
         atomic_files.write(self._file, self._cloud.dump())
         self._disks.store(state.disks)
+        self._instances.halt_ended(self._state.instances, state.instances)
         self._state = state
         self.network_changed.set()
         self.machines_changed.set()

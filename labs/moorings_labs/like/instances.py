@@ -10,11 +10,13 @@ from __future__ import annotations
 import asyncio
 import json
 from collections.abc import Collection, Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
 from moorings_core.base import atomic_files
 from moorings_core.ports.cluster import LabNode
 from moorings_labs import journal, platform_record
+from moorings_labs.host import cgroups
 from moorings_labs.image import golden_image
 from moorings_labs.lab import Lab, find_lab
 from moorings_labs.layout import BrokenState, Layout
@@ -22,6 +24,7 @@ from moorings_labs.lifecycle import add_remove_node, lab_lifecycle
 from moorings_labs.lifecycle.locks import locked
 from moorings_labs.node import node_namespaces, node_overrides, node_processes, seed
 from moorings_labs.platform_record import DAEMON, BareMachine
+from moorings_labs.rootless import mode as rootless
 
 from . import gateway
 from .cloud_state import Cloud, Instance
@@ -72,6 +75,21 @@ class Instances:
             if name in present and present[name].id == self._known[name].id:
                 self._cloud.remove(present[name])
             self._record(name, None)
+
+    def halt_ended(self, before: Sequence[Instance], after: Sequence[Instance]) -> None:
+        """Freeze the machines whose boot has just ended, until `follow` cuts their power. It takes no lock, so a double may call it.
+
+        A cloud reports a stop only once the guest is off. Otherwise a client that starts it again at once would log in to the old boot.
+        """
+        if rootless.lacks_cgroups():
+            return
+        running = {Known(instance.id, instance.boot) for instance in after}
+        for instance in before:
+            boot = Known(instance.id, instance.boot)
+            has_booted = bool(instance.boot) and self._known.get(instance.name) == boot
+            if has_booted and boot not in running:
+                with suppress(OSError):  # powered off meanwhile
+                    cgroups.freeze(self._layout.cgroup, instance.name)
 
     def follow(self, instances: Sequence[Instance], zones_down: Collection[str]) -> None:
         """Create, start, stop and remove machines. Raises LabError while a command changes the lab, NodeError, NetworkError."""

@@ -6,8 +6,10 @@ import sys
 
 import pytest
 
-from moorings_labs import layout
+from moorings_labs import cloud_process, layout
 from moorings_labs.clouds.gce.catalog import DEBIAN
+from moorings_labs.host import cgroups
+from moorings_labs.lifecycle.locks import locked
 from moorings_labs.node import node_processes
 from moorings_labs.platform_record import DAEMON
 from moorings_labs.pytest_plugin import temporary_lab
@@ -199,3 +201,18 @@ def test_machines_follow_their_zone_and_their_instances(lab):
     lab.wait_for("the machine to go", lambda: "a" not in power(lab))
     google(lab, instance("a"))
     lab.wait_for("a fresh machine", lambda: lab.node("a", sys.executable, "-c", "import os; print(os.path.exists('/boots'))") == "False\n")
+
+
+def test_a_machine_has_halted_when_the_api_has_stopped_it_even_if_its_power_is_cut_later(lab):
+    own = layout.find(lab.name)
+    google(lab, instance("brief"))
+    lab.wait_for("the machine", lambda: lab.node("brief", "systemctl", "is-system-running"), timeout=90)
+    cloud_process.ask(own, "settle")  # its boot is recorded only after its start
+    with locked(lab.name):
+        google(lab, ("POST", f"{ZONE}/instances/brief/stop"), ("POST", f"{ZONE}/instances/brief/start"))
+        old_boot = node_processes.first_process(own, "brief")
+        assert old_boot
+        lab.wait_for("the halt", lambda: cgroups.is_frozen(own.cgroup, "brief"), timeout=5)
+    lab.wait_for("the next boot", lambda: node_processes.first_process(own, "brief") not in (0, old_boot), timeout=90)
+    lab.wait_for("its programs", lambda: lab.node("brief", "systemctl", "is-system-running"), timeout=90)
+    assert not cgroups.is_frozen(own.cgroup, "brief")
