@@ -25,6 +25,11 @@ from moorings_cloud.gce.settings import read_settings
 api = Api(read_settings({"project": "my-project", "region": "europe-west4", "network": "moorings-shop"}))
 api.write("instances", "delete", Request(str(uuid.uuid4())), zone="europe-west4-a", instance=sys.argv[1])
 """
+LOSE_CLOCK_AT_BOOT = """
+touch /run/clock-is-set
+printf '%s\\n' '#!/bin/sh' 'test -e /run/clock-is-set || set -- -d @0 "$@"' 'exec /bin/date "$@"' > /usr/local/bin/date
+chmod +x /usr/local/bin/date
+"""
 
 
 class Changing(Rehearsal):
@@ -126,3 +131,13 @@ def test_a_refused_or_failed_resize_leaves_the_server_running_and_renewals_are_c
     assert cluster.ready_nodes() == {"shop-main-1": True, "shop-web-2": True}
     assert cluster.diary()[:-1] == ["shop-main-1", "shop-web-1"]
     assert cluster.moorings("diff").stdout == ""
+
+    server = "shop-main-1"
+    cluster.lab.node(server, "sh", "-ec", LOSE_CLOCK_AT_BOOT)
+    cluster.write(main | {"type": "e2-standard-2"}, web | {"diskSize": "40Gi"})
+    unfit = cluster.attempt("apply")
+    assert re.search(rf"the renewal of {server} did not finish:\n.*clock", unfit.stderr), unfit.stderr
+    assert unfit.returncode == 1
+    cluster.lab.node(server, "rm", "/usr/local/bin/date")
+    cluster.moorings("apply")
+    assert cluster.ready_nodes() == {server: True, "shop-web-2": True}

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from moorings_core.ports.errors import MooringsError
@@ -12,6 +12,14 @@ class Refused(MooringsError):
     """The command can't succeed, or would do harm; the text says what to do."""
 
     exit_code = 2
+
+
+class PreflightFailed(Refused):
+    """Hosts can't be reached, or are not fit for the file."""
+
+    def __init__(self, problems: Sequence[str]) -> None:
+        super().__init__(listing("the preflight failed, and no host was changed", problems))
+        self.problems = problems
 
 
 class NotCreated(MooringsError):

@@ -22,7 +22,7 @@ from moorings_core.ports.machines import NODE, SERVER
 from . import server_health
 from .account_review import renewal_steps
 from .cloud_machines import CloudMachines, NotResized
-from .errors import StepFailed
+from .errors import PreflightFailed, StepFailed, listing
 from .growth import Growth
 from .hosts import by_name
 from .pools import labels_of_pool
@@ -62,10 +62,11 @@ class Renewal:
     async def run(self) -> None:
         """Stop at the first machine that fails. Raises MooringsError."""
         for name in self.names:
-            if name in self._resized:
-                await self._resize(name)
-            else:
-                await self._replace(name)
+            renew = self._resize if name in self._resized else self._replace
+            try:
+                await renew(name)
+            except PreflightFailed as error:  # it is no refusal, because machines may have been restarted or replaced by now
+                raise StepFailed(listing(f"the renewal of {name} did not finish", error.problems)) from error
 
     def _replacement_step(self, name: str, placement: Placement, leaving: Sequence[str]) -> PlanStep:
         machine = [ObjectName("Node", "", name)]

@@ -19,7 +19,7 @@ from moorings_core.ports.machines import HostConfig
 from .api_access import ApiAccess
 from .cloud_machines import CloudMachines
 from .cluster_text import ClusterFile
-from .errors import Refused, listing
+from .errors import PreflightFailed
 from .host_facts import read_facts
 from .hosts import Host, Target
 from .local_files import LocalFiles, work_directory
@@ -112,7 +112,7 @@ class Session:
         errors = [f"{target.title}: {reason}" for target, reason in unreachable]
         errors += [finding.text for finding in findings if finding.is_error]
         if errors:
-            raise Refused(listing("the preflight failed, and no host was changed", errors))
+            raise PreflightFailed(errors)
 
     def warn(self, warning: str) -> None:
         """Print a line, unless this command has printed it before."""

@@ -7,7 +7,7 @@ from contextlib import suppress
 from moorings_core.base import release
 from moorings_core.base.addresses import url_host
 from moorings_core.clusters.lifecycle.census import Census
-from moorings_core.clusters.lifecycle.errors import Refused, listing
+from moorings_core.clusters.lifecycle.errors import PreflightFailed
 from moorings_core.clusters.lifecycle.hosts import Host, Target, by_name
 from moorings_core.clusters.lifecycle.membership import Membership
 from moorings_core.clusters.lifecycle.session import Session
@@ -51,7 +51,7 @@ class CephCensus:
             for text in checks.warnings(host, state, slots):
                 self.session.warn(f"warning: {host.target.title}: {text}")
         if errors := errors or list(self._obstacles()):
-            raise Refused(listing("the preflight failed, and no host was changed", errors))
+            raise PreflightFailed(errors)
 
     async def read(self, hosts: Sequence[Host] | None = None) -> None:
         """Read these hosts, or the same ones again, and Ceph. Raises ScriptFailed."""
