@@ -32,21 +32,21 @@ exec su postgres -c "exec /usr/local/bin/postgres -h '*' -c jit=off"
 
 
 @contextmanager
-def podman(directory, path):
+def podman(directory, path, example=EXAMPLE):
     """Give the variables, with `path` as the rest of PATH, under which this Podman is the only store of images."""
     assert PODMAN.exists(), f"no {PODMAN}: scripts/setup.sh tests brings it"
     (directory / "bin").mkdir(parents=True)
     with tempfile.TemporaryDirectory(prefix="podman-", dir="/tmp") as runtime:  # Podman limits the length of this path
         program = _write_program(directory, runtime)
-        for image in stand_ins(directory).values():
+        for image in stand_ins(directory, example).values():
             image_archive.write_archive(directory / "image.tar", image)
             run([str(program), "load", "--input", str(directory / "image.tar")], timeout=120)
         yield {"PATH": f"{program.parent}:{path}", "DOCKER_HOST": f"unix://{runtime}/none", "CONTAINERD_ADDRESS": f"{runtime}/none"}
 
 
-def stand_ins(directory):
-    """Return the two images, whose files are in the directory."""
-    return {"python": _python(directory), "postgres": _postgres(directory)}
+def stand_ins(directory, example=EXAMPLE):
+    """Return the two images, whose files are in the directory. example: its Containerfile names the version of Python."""
+    return {"python": _python(directory, example), "postgres": _postgres(directory)}
 
 
 def _write_program(directory, runtime):
@@ -71,7 +71,7 @@ def _write_program(directory, runtime):
     return program
 
 
-def _python(directory):
+def _python(directory, example):
     tree = directory / "python"
     uv("pip", "install", "--python", sys.executable, "--target", tree / "pip", "pip")
     download = [sys.executable, "-B", "-m", "pip", "download", "--dest", f"{tree}/wheels", "psycopg[binary]"]
@@ -82,7 +82,7 @@ def _python(directory):
     files = {str(file.relative_to(tree)): file for file in tree.rglob("*") if file.is_file()}
     libc = next(file for file in base.files.values() if file.name == "libc.so.6")
     files |= {str(libc.with_name(name)).lstrip("/"): libc.with_name(name) for name in MANYLINUX_LIBRARIES}
-    name = (EXAMPLE / "Containerfile").read_text().split()[1]
+    name = (example / "Containerfile").read_text().split()[1]
     return replace(base, names=(name,), files=base.files | files, environment=(*base.environment, "PYTHONPATH=/site"))
 
 

@@ -52,7 +52,7 @@ def test_the_starter_project_passes(version, tmp_path):
     programs = installed.install_wheel(tmp_path, packages=("-r", example / "requirements-test.txt"))
     home = tmp_path / "home"
     home.mkdir()
-    with my_app_images.podman(tmp_path / "podman", f"{programs}:{installed.SYSTEM_PATH}") as variables:
+    with my_app_images.podman(tmp_path / "podman", f"{programs}:{installed.SYSTEM_PATH}", example) as variables:
         environment = installed.user_environment(home) | variables
         subprocess.run(["podman", "build", "-t", "shop:dev", "-f", "Containerfile", "."], cwd=example, env=environment, check=True)
         assert_tests_pass(example, tmp_path / "report.xml", python=programs / "python", environment=environment)
