@@ -133,7 +133,7 @@ def test_an_ended_search_leaves_nothing(project, number):
         finally:
             (os.killpg if number == signal.SIGINT else os.kill)(process.pid, number)
         errors = patience.communicate(process, 200)[1]
-    assert "Traceback" not in errors
+    assert "Traceback" not in errors, errors
 
     def leftovers():
         pids = [int(entry) for entry in os.listdir("/proc") if entry.isdecimal()]
