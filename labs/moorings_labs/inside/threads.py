@@ -56,15 +56,14 @@ def install() -> None:
 
 def outsiders() -> list[str]:
     """Return the names of the threads that could do a block's networking without being in it."""
-    frames = sys._current_frames()
+    foreign_ids = _ids_in_foreign_code()
     known = threading.enumerate()
     names = [
         thread.name
         for thread in known
         if thread not in (threading.current_thread(), threading.main_thread())
         and not isinstance(thread, threading.Timer)  # pytest-timeout's
-        and (frame := frames.get(thread.ident or 0))
-        and not _runs(frame, (POOL, "execnet", *OWN_CODE))
+        and thread.ident in foreign_ids
     ]
     python_ids = {str(thread.native_id) for thread in known}
     unnamed = Path("/proc/self/comm").read_text()  # as are numpy's; those of gRPC and tokio have names
@@ -73,6 +72,14 @@ def outsiders() -> list[str]:
             if task.name not in python_ids and (name := (task / "comm").read_text()) != unnamed:
                 names.append(name.strip())
     return sorted(set(names))
+
+
+def _ids_in_foreign_code() -> set[int]:
+    frames = sys._current_frames()
+    try:
+        return {ident for ident in frames if not _runs(frames[ident], (POOL, "execnet", *OWN_CODE))}
+    finally:
+        frames.clear()  # this frame is among them, and that cycle would keep the variables of every thread until a garbage collection
 
 
 def _refuse_outsiders(event: str, arguments: tuple[Any, ...]) -> None:
