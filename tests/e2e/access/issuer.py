@@ -32,6 +32,8 @@ class Issuer:
         self.asked: list[str] = []
         self.jwks_uri = f"{self.url}/keys"
         self.redirects: dict[str, str] = {}
+        self.raw_answers: dict[str, bytes] = {}
+        """By path, with the status line and the headers"""
         self.before_answer: Callable[[], object] = lambda: None
         self.names_keys = True
         """Whether keys and tokens have a `kid`, which RFC 7517 leaves open"""
@@ -69,6 +71,9 @@ class Issuer:
         class Handler(BaseHTTPRequestHandler):
             def do_GET(self) -> None:
                 issuer.asked.append(self.path)
+                if self.path in issuer.raw_answers:
+                    self.wfile.write(issuer.raw_answers[self.path])
+                    return
                 body = json.dumps(issuer._document(self.path)).encode()
                 issuer.before_answer()
                 self.send_response(302 if self.path in issuer.redirects else 200)

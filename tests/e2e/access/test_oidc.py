@@ -102,9 +102,7 @@ def test_an_invalid_issuer_configuration_is_reported_with_its_line(own_server, i
     assert "cluster.yaml:3: server.oidc[0]: expected a field clientID" in own_server.log
 
 
-async def test_a_token_in_use_ends_when_its_key_is_withdrawn(issuer, monkeypatch):
-    monkeypatch.setattr(oidc, "KEYS_SECONDS", 0)
-    monkeypatch.setattr(oidc, "TOKEN_SECONDS", 0)
+async def test_a_token_in_use_ends_when_its_key_is_withdrawn(issuer, no_caching):
     verifier = oidc.OidcIssuer(OidcConfig(issuer.url, "cluster", ca_file=str(issuer.authority)))
     token = issuer.token()
     assert (await verifier.user(token)).name == f"{issuer.url}#7"
@@ -144,3 +142,39 @@ async def test_known_keys_are_used_while_another_request_waits_for_the_issuer(is
     finally:
         may_answer.set()
         await fetching
+
+
+def answer_with(document):
+    return b"HTTP/1.0 200 OK\r\n\r\n" + json.dumps(document).encode()
+
+
+@pytest.fixture
+def no_caching(monkeypatch):
+    monkeypatch.setattr(oidc, "KEYS_SECONDS", 0)
+    monkeypatch.setattr(oidc, "TOKEN_SECONDS", 0)
+
+
+@pytest.mark.parametrize("keys", [[], [{"kty": "unknown"}]])
+async def test_the_last_key_can_be_withdrawn(issuer, no_caching, keys):
+    verifier = verifier_of(issuer)
+    await verifier.user(issuer.token())
+    issuer.raw_answers["/keys"] = answer_with({"keys": keys})
+    with pytest.raises(TokenRejected, match="signature"):
+        await verifier.user(issuer.token())
+    issuer.raw_answers.clear()
+    assert (await verifier.user(issuer.token())).name == f"{issuer.url}#7"
+
+
+@pytest.mark.parametrize("fault", ["status line", "cut chunk", "no key set", "no jwks_uri"])
+async def test_a_broken_answer_of_the_issuer_leaves_the_known_keys(issuer, no_caching, fault):
+    verifier = verifier_of(issuer)
+    await verifier.user(issuer.token())
+    issuer.raw_answers = {
+        "status line": {"/keys": b"hello\r\n"},
+        "cut chunk": {"/keys": b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nff\r\n{"},
+        "no key set": {"/keys": answer_with({"error": "try later"})},
+        "no jwks_uri": {oidc.DISCOVERY: answer_with({"issuer": issuer.url, "jwks_uri": None})},
+    }[fault]
+    assert (await verifier.user(issuer.token())).name == f"{issuer.url}#7"
+    with pytest.raises(TokenRejected, match="are not known"):
+        await verifier_of(issuer).user(issuer.token())

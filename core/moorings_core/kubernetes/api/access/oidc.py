@@ -2,7 +2,7 @@
 
 Source: OpenID Connect Discovery 1.0; claims, prefixes and their defaults are upstream's --oidc-* flags. Times and keys are judged as by
 go-oidc 2.5.0, which kube-apiserver has (verify.go, jwks.go): `iat` is ignored, `nbf` may be a minute ahead, and a token without
-`kid` is tried with every key.
+`kid` is tried with every key. A key set replaces the cached one even if it is empty.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ import time
 import urllib.error
 import urllib.request
 from collections.abc import Mapping, Sequence
+from http.client import HTTPException
 from pathlib import Path
 from typing import Any
 
@@ -116,7 +117,8 @@ class OidcIssuer:
             age = time.monotonic() - self._asked
             if age >= (COOLDOWN_SECONDS if refresh or self._keys is None else KEYS_SECONDS):
                 self._asked = time.monotonic()
-                self._keys = self._published() or self._keys
+                if (published := self._published()) is not None:
+                    self._keys = published
             if self._keys is None:
                 raise ValueError(f"the keys of {self._config.issuer} are not known: {self._problem}")
             return self._keys
@@ -124,8 +126,8 @@ class OidcIssuer:
     def _published(self) -> list[jwt.PyJWK] | None:
         """Return the keys that the issuer publishes, None if that fails: the cached ones stay valid then."""
         try:
-            found = jwt.PyJWKSet.from_dict(self._fetch(self._discover()["jwks_uri"])).keys
-        except (OSError, ValueError, KeyError, jwt.PyJWTError) as error:
+            found = _usable_keys(self._fetch(self._keys_url()))
+        except (OSError, ValueError, HTTPException, jwt.PyJWTError) as error:
             self._problem = str(error) or type(error).__name__
             log.warning("fetching the keys of an OpenID Connect issuer failed", issuer=self._config.issuer, error=self._problem)
             return None
@@ -153,14 +155,17 @@ class OidcIssuer:
             return claims
         raise jwt.InvalidSignatureError("failed to verify id token signature")
 
-    def _discover(self) -> Mapping[str, Any]:
+    def _keys_url(self) -> str:
         document = self._fetch(self._config.issuer.rstrip("/") + DISCOVERY)
         if document.get("issuer") != self._config.issuer:
             raise ValueError(f"the issuer calls itself {document.get('issuer')!r}, not {self._config.issuer!r}")
-        return document
+        url = document.get("jwks_uri")
+        if not isinstance(url, str):
+            raise ValueError("the issuer's discovery document has no jwks_uri")
+        return url
 
     def _fetch(self, url: str) -> dict[str, Any]:
-        """Return a document of the issuer. Raises OSError, ValueError."""
+        """Return a document of the issuer. Raises OSError, ValueError, HTTPException."""
         opener = urllib.request.build_opener(_HttpsOnly, urllib.request.HTTPSHandler(context=self._tls))
         try:
             with opener.open(url, timeout=FETCH_SECONDS) as answer:
@@ -174,6 +179,17 @@ class OidcIssuer:
         if not isinstance(document, dict):
             raise ValueError(f"{url} is not a JSON object")
         return document
+
+
+def _usable_keys(key_set: Mapping[str, Any]) -> list[jwt.PyJWK]:
+    """Return those of a known type. Raises ValueError if the document is no key set."""
+    keys = key_set.get("keys")
+    if not isinstance(keys, list):
+        raise ValueError("the issuer's key set has no list of keys")
+    try:
+        return jwt.PyJWKSet(keys).keys
+    except jwt.PyJWKSetError:  # none is usable
+        return []
 
 
 def user_of(claims: Mapping[str, Any], config: OidcConfig) -> User:
