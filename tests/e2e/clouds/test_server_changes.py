@@ -18,6 +18,16 @@ from moorings_core.clusters.lifecycle.cloud_machines import CloudMachines
 from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
 CloudMachines(ClusterFile.load(pathlib.Path(sys.argv[1]))).provisioner.ensure_infrastructure()
 """
+CREATE_MACHINE = """
+import asyncio, pathlib, sys
+from moorings_core.clusters.lifecycle.cloud_machines import CloudMachines
+from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
+file = ClusterFile.load(pathlib.Path(sys.argv[1]))
+cloud = CloudMachines(file)
+asyncio.run(cloud.ensure_infrastructure())
+cloud.provisioner.create_machine(sys.argv[2], file.config.machines.pools[-1], "europe-west4-a")
+"""
+FOREIGN_CNI = "mkdir -p /etc/cni/net.d; echo {} > /etc/cni/net.d/00-other.conflist"
 DELETE_INSTANCE = """
 import sys, uuid
 from moorings_cloud.gce.api import Api, Request
@@ -141,3 +151,23 @@ def test_a_refused_or_failed_resize_leaves_the_server_running_and_renewals_are_c
     cluster.lab.node(server, "rm", "/usr/local/bin/date")
     cluster.moorings("apply")
     assert cluster.ready_nodes() == {server: True, "shop-web-2": True}
+
+
+def test_an_unfit_machine_that_has_never_joined_leaves_with_a_smaller_count(make_lab, tmp_path):
+    cluster = Changing(make_lab, tmp_path / "cluster.yaml", "gce")
+    web = cluster.main | {"name": "web", "roles": ["node"]}
+    cluster.kubeconfig = cluster.moorings("cluster", "create", "--no-check").stdout.strip()
+    cluster.write(cluster.main, web)
+    cluster.lab.client(sys.executable, "-c", CREATE_MACHINE, str(cluster.file), "shop-web-2")
+    cluster.moorings("apply")
+
+    unfit = "shop-web-1"  # by the names alone, the other one would go
+    cluster.lab.client(sys.executable, "-c", CREATE_MACHINE, str(cluster.file), unfit)
+    cluster.lab.wait_for("the machine", lambda: cluster.lab.moorings("exec", unfit, "--", "true", check=False).returncode == 0)
+    cluster.lab.node(unfit, "sh", "-ec", FOREIGN_CNI)
+    cluster.write(cluster.main, web | {"count": 2})
+    assert f"{unfit}: containerd would use another CNI plugin's" in cluster.attempt("apply").stderr
+
+    assert f"you lose: the machine {unfit}" in cluster.apply(cluster.main, web)
+    assert cluster.ready_nodes() == {"shop-main-1": True, "shop-web-2": True}
+    assert len(cluster.lab.cloud()["instances"]) == 2

@@ -57,6 +57,8 @@ class Census:
         if session.cloud is None:
             self._unlisted = await self._survey_former_servers()
         await self._sort()
+        # Only the API tells which machines are surplus, and one that is unfit and has never joined must be able to leave.
+        self._require_fit([host for host in self.hosts if host.is_installed or not self.pools.surplus])
         await self._open_api()
         if session.cloud and self.client and self.pools.surplus:
             session.cloud.placement = await read_placement(self.client, list(session.cloud.machines))
@@ -90,11 +92,12 @@ class Census:
         self.client = None
 
     async def _add(self, targets: Sequence[Target]) -> None:
-        """Wait for machines that may be booting."""
+        """Wait for machines that may be booting, and run the preflight on all hosts."""
         survey = await self._session.survey(targets, is_patient=True)
         others = [(target, reason) for target, reason in self._survey.unreachable if target not in targets]
         self._survey = Survey([*self._survey.hosts, *survey.hosts], [*others, *survey.unreachable])
         self._divide()
+        self._require_fit(self.hosts)
 
     async def _sort(self) -> None:
         if cloud := self._session.cloud:
@@ -104,7 +107,7 @@ class Census:
         self._divide()
 
     def _divide(self) -> None:
-        """Tell the file's hosts from the others, and run the preflight on them."""
+        """Tell the file's hosts from the others."""
         session = self._session
         surplus = {machine.name for machine in self.pools.surplus}
         self.hosts = [host for host in self._survey.hosts if host.name not in surplus]
@@ -116,7 +119,9 @@ class Census:
                 host.addresses = tuple(membership.addresses)
                 self.outsiders.append(host)
         self.servers = ServerSet.of(session.config, session.uid, self.hosts, self.outsiders, is_restore=self._is_restore)
-        session.require_fit(self.hosts, () if session.cloud else self._missed())
+
+    def _require_fit(self, hosts: Sequence[Host]) -> None:
+        self._session.require_fit(hosts, () if self._session.cloud else self._missed())
 
     def _judge(self) -> None:
         self._session.require_fit((), self._missed())
