@@ -7,6 +7,7 @@ from hypothesis import strategies as st
 
 from moorings_core.base.component_helpers.node_removal import Placement
 from moorings_core.clusters.lifecycle.errors import Refused
+from moorings_core.clusters.lifecycle.infrastructure_steps import launch_step
 from moorings_core.clusters.lifecycle.pools import Unwanted, plan_pools
 from moorings_core.ports.machines import PoolConfig
 from moorings_core.ports.provisioning import Machine, MachineState
@@ -84,3 +85,10 @@ def test_a_successor_takes_the_zone_but_no_earlier_name_and_outlasts_an_interrup
     assert (launch.name, launch.zones) == ("shop-web-4", ("b",))
     for unwanted in (Unwanted(deviating=["shop-web-2"]), Unwanted(idle=["shop-web-2"], deviating=["shop-web-3"])):
         assert plan_pools("shop", pools, [*machines, machine(4, "b")], (), None, unwanted).surplus == machines[:1]
+
+
+@pytest.mark.parametrize(("wanted", "remark"), [("small", ""), ("large", ": so far it has the type small")])
+def test_the_start_of_a_stopped_machine_names_a_type_that_differs(wanted, remark):
+    stopped = replace(machine(1, "a", MachineState.STOPPED), type="small")
+    (launch,) = plan(1, [stopped], replace(WEB, type=wanted)).launches
+    assert launch_step(launch).change == f"start node ({wanted}, a){remark}"

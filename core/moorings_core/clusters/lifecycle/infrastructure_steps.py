@@ -24,7 +24,11 @@ def launch_step(launch: Launch) -> PlanStep:
     pool = launch.pool
     details = ", ".join(filter(None, (pool.type, launch.zones[0], "spot" if pool.spot else "")))
     verb = "start " if launch.existing else ""
-    return PlanStep(f"machine {launch.name}", f"{verb}{' and '.join(pool.roles)} ({details})", Method.CREATE)
+    change = f"{verb}{' and '.join(pool.roles)} ({details})"
+    present_type = launch.existing.type if launch.existing else ""
+    if present_type and pool.type and present_type != pool.type:
+        change += f": so far it has the type {present_type}"
+    return PlanStep(f"machine {launch.name}", change, Method.CREATE)
 
 
 def access_steps(stored: Sequence[str], wanted: Sequence[str]) -> list[PlanStep]:
