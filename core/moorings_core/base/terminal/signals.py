@@ -6,6 +6,7 @@ import io
 import os
 import signal
 import sys
+import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, redirect_stderr, suppress
 from types import FrameType
@@ -24,13 +25,42 @@ except OSError as error:
     sys.exit(127 if isinstance(error, FileNotFoundError) else 126)
 """
 """Does what `env --default-signal` does, with the same exit codes"""
+REPEAT_SECONDS = 0.05
 
 
 @contextmanager
 def ended_by_signals() -> Iterator[None]:
     """Treat SIGTERM and SIGHUP as SIGINT, which asyncio turns into a cancellation: `timeout`, CI systems and closed terminals send them."""
-    with _handled_by(_interrupt, signal.SIGTERM, signal.SIGHUP):
+    with _handled_by(_interrupt, signal.SIGTERM, signal.SIGHUP), _lost_interrupts_repeated():
         yield
+
+
+@contextmanager
+def _lost_interrupts_repeated() -> Iterator[None]:
+    """Python drops the exception of a finalizer, also a KeyboardInterrupt. Source: the data model, `object.__del__`."""
+    former_hook = sys.unraisablehook
+    timers: list[threading.Timer] = []
+
+    def repeat(unraisable: sys.UnraisableHookArgs) -> None:
+        if not isinstance(unraisable.exc_value, KeyboardInterrupt):
+            former_hook(unraisable)
+            return
+        timer = threading.Timer(REPEAT_SECONDS, _signal_main_thread)  # a signal sent from this hook would be dropped too
+        timers.append(timer)
+        timer.start()
+
+    sys.unraisablehook = repeat
+    try:
+        yield
+    finally:
+        sys.unraisablehook = former_hook
+        for timer in timers:
+            timer.cancel()
+
+
+def _signal_main_thread() -> None:
+    number = signal.SIGTERM if signal.getsignal(signal.SIGINT) == signal.SIG_IGN else signal.SIGINT
+    signal.pthread_kill(threading.main_thread().ident or 0, number)
 
 
 @contextmanager
