@@ -41,6 +41,20 @@ def blueprint(name: str, text: str, config: ClusterConfig | None, like: Like | N
     return creation.for_existing(name, wanted, is_specified=bool(config or hosts)) if platform else wanted
 
 
+def fetch_host_wheels(like: Like, config: ClusterConfig) -> None:
+    """Download what the client of an empty platform can't. A failure is only a warning, because the user may have a bundle."""
+    from moorings_core.base.terminal.progress import say
+    from moorings_core.clusters.bundles import building
+    from moorings_core.clusters.bundles.wheels import BundleError
+    from moorings_labs.like import host_wheels
+
+    of_cloud = set() if like == "metal" else {like}
+    try:
+        host_wheels.fetch(building.extras_of(config) | of_cloud)
+    except (BundleError, OSError) as error:
+        say(f"warning: the lab reaches no package index, so `moorings cluster create` will lack a wheel there: {error}")
+
+
 def completed(name: str, text: str) -> str:
     """Return a cluster file as `up` would give it to a lab, so that `apply` does not undo a platform's defaults."""
     from moorings_labs import layout, platform_record

@@ -115,6 +115,8 @@ def up(
     preflight.check(name, text, str(file or "cluster.yaml"))
     if file:
         text = with_absolute_manifests(text, file)
+    if blueprint and blueprint.platform.is_empty:
+        like_options.fetch_host_wheels(blueprint.platform.like, config)
     create = blueprint.up if blueprint else lab_lifecycle.up
     begun: list[str] = []
     with ended_by_signals(), _undone_on_failure(name, begun, failures, retain=retain):

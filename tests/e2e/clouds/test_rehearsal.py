@@ -1,11 +1,13 @@
 """The life of a cluster on an empty platform, from the client outside, with the shipped files and only the documented rights."""
 
 import json
+import platform
 import re
 
 import pytest
 import yaml
 
+from moorings_core.clusters.bundles.wheels import cache_directory
 from moorings_labs.bundled.cluster_files import by_name
 
 pytestmark = [pytest.mark.lab, pytest.mark.cloud_labs, pytest.mark.long, pytest.mark.timeout(1500)]
@@ -139,6 +141,19 @@ def test_the_file_for_metal_creates_a_cluster_that_outlives_a_power_cycle(rehear
     cluster.lab.wait_for("the API", lambda: cluster.kubectl("get", "--raw", "/readyz"), timeout=120)
     cluster.moorings("cluster", "delete", "--yes", "--delete-data")
     assert cluster.lab.node("host-1", "sh", "-c", "ls -d /opt/moorings /etc/moorings /etc/systemd/system/moorings* 2>&-; true") == ""
+
+
+def test_the_client_builds_a_bundle_for_the_hosts_although_the_cache_was_empty(rehearse, tmp_path, monkeypatch):
+    index = tmp_path / "index"
+    index.mkdir()
+    for name, wheel in {wheel.name: wheel for wheel in cache_directory().glob("*/*.whl")}.items():
+        (index / name).symlink_to(wheel)
+    for name, value in {"XDG_CACHE_HOME": tmp_path / "cache", "PIP_NO_INDEX": 1, "PIP_FIND_LINKS": index}.items():
+        monkeypatch.setenv(name, str(value))
+    cluster = rehearse("gce")
+    python = cluster.lab.client("/usr/bin/python3", "-c", "import sysconfig; print(sysconfig.get_python_version())").stdout.strip()
+    done = cluster.moorings("cluster", "bundle", "/tmp/bundle", f"--python={python}", f"--glibc={platform.libc_ver()[1]}")
+    assert re.search(r"release \S+, \d+ wheels", done.stdout)
 
 
 def test_the_plan_of_a_pool_spares_a_disk_and_names_a_changed_type(make_lab, tmp_path):
