@@ -22,15 +22,17 @@ try:
     with ended_by_signals():
         Broken()
         Interrupted()
-        threading.Event().wait(10)
+        threading.Event().wait(float(sys.argv[2]))
 except KeyboardInterrupt:
     sys.exit(130)
 """
 
 
 @pytest.mark.parametrize("ctrl_c", ["default_int_handler", "SIG_IGN"])
-def test_a_signal_during_a_finalizer_is_not_lost(ctrl_c):
-    done = subprocess.run([sys.executable, "-c", SIGNAL_IN_FINALIZER, ctrl_c], capture_output=True, text=True, timeout=60)
+@pytest.mark.parametrize("remaining_seconds", ["0", "600"])
+def test_a_signal_during_a_finalizer_is_not_lost(ctrl_c, remaining_seconds):
+    command = [sys.executable, "-c", SIGNAL_IN_FINALIZER, ctrl_c, remaining_seconds]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=60)
     assert done.returncode == 130
     assert "KeyboardInterrupt" not in done.stderr
     assert "ValueError: another error" in done.stderr

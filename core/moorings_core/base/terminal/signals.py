@@ -54,8 +54,11 @@ def _lost_interrupts_repeated() -> Iterator[None]:
         yield
     finally:
         sys.unraisablehook = former_hook
-        for timer in timers:
+        pending = [timer for timer in timers if timer.is_alive()]
+        for timer in pending:
             timer.cancel()
+        if pending:
+            raise KeyboardInterrupt
 
 
 def _signal_main_thread() -> None:
