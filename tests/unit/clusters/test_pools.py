@@ -87,8 +87,10 @@ def test_a_successor_takes_the_zone_but_no_earlier_name_and_outlasts_an_interrup
         assert plan_pools("shop", pools, [*machines, machine(4, "b")], (), None, unwanted).surplus == machines[:1]
 
 
-@pytest.mark.parametrize(("wanted", "remark"), [("small", ""), ("large", ": so far it has the type small")])
-def test_the_start_of_a_stopped_machine_names_a_type_that_differs(wanted, remark):
-    stopped = replace(machine(1, "a", MachineState.STOPPED), type="small")
-    (launch,) = plan(1, [stopped], replace(WEB, type=wanted)).launches
-    assert launch_step(launch).change == f"start node ({wanted}, a){remark}"
+@pytest.mark.parametrize(
+    ("role", "wanted", "remark"), [("server", "small", ""), ("server", "large", ", resized to large if possible"), ("node", "large", "")]
+)
+def test_the_start_of_a_stopped_machine_names_its_present_type_and_a_resize(role, wanted, remark):
+    stopped = replace(machine(1, "a", MachineState.STOPPED), type="small", roles=(role,))
+    (launch,) = plan(1, [stopped], replace(WEB, type=wanted, roles=(role,))).launches
+    assert launch_step(launch).change == f"start {role} (small, a){remark}"

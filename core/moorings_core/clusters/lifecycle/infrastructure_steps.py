@@ -6,6 +6,7 @@ from ipaddress import ip_network
 from moorings_core.base.terminal.plans import Method, PlanStep
 from moorings_core.config.diff import Change
 from moorings_core.ports.losses import Loss, LossKind, ObjectName
+from moorings_core.ports.machines import SERVER
 from moorings_core.ports.provisioning import CloudResource
 
 from .pools import Launch
@@ -22,12 +23,12 @@ def resource_step(resource: CloudResource) -> PlanStep:
 def launch_step(launch: Launch) -> PlanStep:
     """Return the step that creates or starts a machine."""
     pool = launch.pool
-    details = ", ".join(filter(None, (pool.type, launch.zones[0], "spot" if pool.spot else "")))
+    present_type = (launch.existing and launch.existing.type) or pool.type
+    details = ", ".join(filter(None, (present_type, launch.zones[0], "spot" if pool.spot else "")))
     verb = "start " if launch.existing else ""
     change = f"{verb}{' and '.join(pool.roles)} ({details})"
-    present_type = launch.existing.type if launch.existing else ""
-    if present_type and pool.type and present_type != pool.type:
-        change += f": so far it has the type {present_type}"
+    if SERVER in pool.roles and pool.type and present_type != pool.type:  # nodes are replaced, in a step of their own
+        change += f", resized to {pool.type} if possible"
     return PlanStep(f"machine {launch.name}", change, Method.CREATE)
 
 
