@@ -50,9 +50,9 @@ def fetch_host_wheels(like: Like, config: ClusterConfig) -> None:
 
     of_cloud = set() if like == "metal" else {like}
     try:
-        host_wheels.fetch(building.extras_of(config) | of_cloud)
+        host_wheels.fetch(building.extras_of(config) | of_cloud, building.packages_of(config))
     except (BundleError, OSError) as error:
-        say(f"warning: the lab reaches no package index, so `moorings cluster create` will lack a wheel there: {error}")
+        say(f"warning: {error}\n  `moorings cluster create` can't download it inside the lab: repeat this command once the index answers")
 
 
 def completed(name: str, text: str) -> str:

@@ -17,7 +17,7 @@ from moorings_core.clusters.bundles.platforms import PYTHONS, Platform
 VERSION_COMMAND = ("/usr/bin/python3", "-c", "import sysconfig; print(sysconfig.get_python_version())")
 
 
-def fetch(extras: Collection[str]) -> None:
+def fetch(extras: Collection[str], packages: Collection[str] = ()) -> None:
     """Build the hosts' bundle once, and keep only what that leaves in the cache. Raises BundleError, OSError."""
     python = programs.run(VERSION_COMMAND, timeout=programs.GENEROUS_SECONDS).stdout.strip()
     library, version = platform.libc_ver()
@@ -25,4 +25,4 @@ def fetch(extras: Collection[str]) -> None:
         return
     hosts = Platform(python, platform.machine(), int(version.removeprefix("2.")))
     with step(f"wheels for the hosts' Python {python}"), tempfile.TemporaryDirectory() as directory:
-        building.build(hosts, extras, Path(directory))
+        building.build(hosts, extras, Path(directory), packages=packages)
