@@ -165,13 +165,14 @@ async def test_the_last_key_can_be_withdrawn(issuer, no_caching, keys):
     assert (await verifier.user(issuer.token())).name == f"{issuer.url}#7"
 
 
-@pytest.mark.parametrize("fault", ["status line", "cut chunk", "no key set", "no jwks_uri"])
+@pytest.mark.parametrize("fault", ["status line", "cut chunk", "deep nesting", "no key set", "no jwks_uri"])
 async def test_a_broken_answer_of_the_issuer_leaves_the_known_keys(issuer, no_caching, fault):
     verifier = verifier_of(issuer)
     await verifier.user(issuer.token())
     issuer.raw_answers = {
         "status line": {"/keys": b"hello\r\n"},
         "cut chunk": {"/keys": b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nff\r\n{"},
+        "deep nesting": {"/keys": b"HTTP/1.0 200 OK\r\n\r\n" + b"[" * 500_000},
         "no key set": {"/keys": answer_with({"error": "try later"})},
         "no jwks_uri": {oidc.DISCOVERY: answer_with({"issuer": issuer.url, "jwks_uri": None})},
     }[fault]

@@ -127,7 +127,7 @@ class OidcIssuer:
         """Return the keys that the issuer publishes, None if that fails: the cached ones stay valid then."""
         try:
             found = _usable_keys(self._fetch(self._keys_url()))
-        except (OSError, ValueError, HTTPException, jwt.PyJWTError) as error:
+        except (OSError, ValueError, RecursionError, HTTPException, jwt.PyJWTError) as error:
             self._problem = str(error) or type(error).__name__
             log.warning("fetching the keys of an OpenID Connect issuer failed", issuer=self._config.issuer, error=self._problem)
             return None
@@ -165,7 +165,7 @@ class OidcIssuer:
         return url
 
     def _fetch(self, url: str) -> dict[str, Any]:
-        """Return a document of the issuer. Raises OSError, ValueError, HTTPException."""
+        """Return a document of the issuer. Raises OSError, ValueError, RecursionError, HTTPException."""
         opener = urllib.request.build_opener(_HttpsOnly, urllib.request.HTTPSHandler(context=self._tls))
         try:
             with opener.open(url, timeout=FETCH_SECONDS) as answer:
