@@ -7,6 +7,7 @@ import sys
 import pytest
 
 AS_NOBODY = """import os, pytest, tempfile
+import moorings_labs.rootless.entry  # while still root: Python or the checkout may be in a folder that only root can enter
 @pytest.fixture(scope="session", autouse=True)
 def nobody():
     os.setresuid(65534, 65534, 0)
