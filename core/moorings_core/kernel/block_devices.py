@@ -1,13 +1,24 @@
 """Block devices of any kind, by any path that leads to them. Source: Documentation/ABI/stable/sysfs-block, scsi_device's `rescan`."""
 
+import errno
 import fcntl
 import os
 import stat
 import struct
+import sys
 from pathlib import Path
+
+from moorings_core.base import programs
 
 SECTOR = 512
 BLKSSZGET = 0x1268
+CLAIM = """
+import os, sys
+try:
+    os.open(sys.argv[1], os.O_RDONLY | os.O_EXCL)
+except OSError as error:
+    sys.exit(error.errno)
+"""
 
 
 def is_present(path: str | Path) -> bool:
@@ -36,6 +47,18 @@ def of_number(number: int) -> Path:
 def is_read_only(path: str | Path) -> bool:
     """Whether a device refuses writes. Raises OSError."""
     return _attribute(path, "ro").read_text().strip() == "1"
+
+
+def is_claimed(path: str | Path) -> bool:
+    """Whether a mount or a program has a device to itself. Blocks. Raises OSError. Source: open(2) on O_EXCL.
+
+    The only way to ask is to claim it, so a child does that. A program that another thread is just starting would keep a
+    descriptor of this process until its execve(2), and a mount would fail meanwhile.
+    """
+    code = programs.run([sys.executable, "-I", "-S", "-c", CLAIM, str(path)], timeout=programs.NO_LIMIT, check=False).returncode
+    if code not in (0, errno.EBUSY):
+        raise OSError(f"can't tell whether {path} is in use: the exclusive open ended with code {code}")
+    return code == errno.EBUSY
 
 
 def rescan(path: str | Path) -> None:

@@ -3,7 +3,6 @@
 Source: Documentation/filesystems/ext4/super.rst, Documentation/admin-guide/ext4.rst, e2fsck(8).
 """
 
-import errno
 import os
 import struct
 from collections.abc import Sequence
@@ -58,16 +57,13 @@ def error_count(device_number: int) -> int:
 
 
 def _check(device: Path) -> None:
-    try:
-        with filesystems.opened(device, os.O_RDONLY | os.O_EXCL) as descriptor:
-            magic, state, features, errors = SUPERBLOCK.unpack(os.pread(descriptor, SUPERBLOCK.size, SUPERBLOCK_AT))
-    except OSError as error:
-        if error.errno == errno.EBUSY:
-            return  # it is mounted elsewhere
-        raise
+    with filesystems.opened(device) as descriptor:
+        magic, state, features, errors = SUPERBLOCK.unpack(os.pread(descriptor, SUPERBLOCK.size, SUPERBLOCK_AT))
     # An error may be noted only in the journal, so e2fsck replays that too. It then reads no further if all is well.
     if magic != MAGIC or (state == STATE_CLEAN and not errors and not features & NEEDS_RECOVERY):
         return
+    if block_devices.is_claimed(device):
+        return  # it is mounted elsewhere
     command = [programs.find("e2fsck") or "e2fsck", "-pf" if errors else "-p", str(device)]
     result = programs.run(with_initial_limit(command), timeout=programs.NO_LIMIT, check=False)  # its time grows with the files
     report = " ".join(f"{result.stdout} {result.stderr}".split())[-400:]
