@@ -35,9 +35,11 @@ async def keep(context: NodeContext, node: Object, ipam: Ipam, *, wires_pods: bo
     wires_pods: false once another plugin has taken over. The gateway then returns to the node's address before ours are removed.
     standby: the node's standby ranges. The gateway has addresses there too, so that its connections outlast a change of the ranges.
     """
+    # A swap may exchange the assigned and the standby ranges before the thread looks at the former.
+    routed = (*ipam.cidrs, *standby) if standby else ()
     try:
         is_needed = wires_pods and (ipam.gateway_source or _runs_gateway(context, node))
-        announced = ",".join(await asyncio.to_thread(_ensure, ipam, standby, annotation_of(node, SOURCE_ADDRESSES))) if is_needed else ""
+        announced = ",".join(await asyncio.to_thread(_ensure, ipam, routed, annotation_of(node, SOURCE_ADDRESSES))) if is_needed else ""
         if announced != annotation_of(node, SOURCE_ADDRESSES) or not annotation_of(node, RECOGNIZED):
             annotations = {SOURCE_ADDRESSES: announced or None, RECOGNIZED: "true"}
             async with asyncio.timeout(PATCH_SECONDS):
@@ -69,9 +71,9 @@ def _runs_gateway(context: NodeContext, node: Object) -> bool:
     return is_configured or bool(gateway_ports.open_ports(context.name) or annotation_of(node, SERVED_PORTS))
 
 
-def _ensure(ipam: Ipam, standby: Sequence[str], announced: str) -> Sequence[str]:
+def _ensure(ipam: Ipam, routed: Sequence[str], announced: str) -> Sequence[str]:
     before = {*ipam.gateway_source, *filter(parse_address, announced.split(","))}
-    addresses = list(dict.fromkeys((*ipam.reserve_gateway_source(), *ipam.gateway_source_in(standby))))
+    addresses = list(dict.fromkeys((*ipam.reserve_gateway_source(), *ipam.gateway_source_in(routed))))
     remove(before - set(addresses))
     with rtnetlink.connect() as node:
         present = {entry.address for entry in node.addresses() if entry.link == LOOPBACK_INDEX}

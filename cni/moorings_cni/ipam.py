@@ -219,7 +219,7 @@ class Ipam:
         return source.addresses
 
     def gateway_source_in(self, cidrs: Sequence[str]) -> list[str]:
-        """Return the gateway's addresses in standby ranges. It keeps its slot when the ranges change, so no pod has them."""
+        """Return the gateway's addresses in the ranges of a swap. It keeps its slot when the ranges change, so no pod has them."""
         known = self.get(GATEWAY_SOURCE)
         return [address(cidr, known.slot) for cidr in cidrs if known and known.slot <= capacity([cidr])]
 

@@ -122,5 +122,5 @@ class RangesLab:
             yield
             loads[-1].wait_answers(RATE)
         for load in loads:
-            print(load)
+            print(load, *load.failures, sep="\n")
             assert load.failures == [], load
