@@ -14,6 +14,7 @@ from moorings_labs.image import image_architecture, image_archive
 pytestmark = pytest.mark.lab
 MOORINGS = [sys.executable, "-m", "moorings_core.cli"]
 NOBODY = ["setpriv", "--reuid", "65534", "--clear-groups"]
+"""Put it right before Python: only the program that setpriv itself starts may be in a folder of root"""
 NO_NETWORK_RIGHTS = ["setpriv", "--bounding-set", "-net_admin", "--inh-caps", "-net_admin"]
 
 
@@ -125,7 +126,7 @@ def test_ctrl_c_is_for_the_command_inside_the_node(lab):
 
 @pytest.mark.parametrize("words", ["list", "status", "kubeconfig", "exec node-1 -- true", "logs node-1", "node start node-1"])
 def test_without_root_the_error_is_one_sentence(lab, words):
-    done = run([*NOBODY, "env", f"MOORINGS_LAB_NAME={lab.name}", *MOORINGS, *words.split()], check=False)
+    done = run(["env", f"MOORINGS_LAB_NAME={lab.name}", *NOBODY, *MOORINGS, *words.split()], check=False)
     assert (done.returncode, done.stdout) == (1, "")
     assert "only root can read " in done.stderr and done.stderr.endswith(": try sudo\n")
     assert len(done.stderr.splitlines()) == 1
