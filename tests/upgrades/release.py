@@ -21,6 +21,8 @@ FOR_LINUX_7 = {
     "proxy/moorings_proxy/layout.py": "daddr . meta l4proto . th dport . $FAMILY saddr != @fw drop",
 }
 """Rules of the release that Linux 7.3 refuses; with `ct protocol` they mean the same"""
+RESOLVE_PATH = "import os, sys; sys.path[:] = map(os.path.realpath, sys.path)\n"
+"""A lab's nodes share one link to an environment. A program that runs on must keep its packages when the link moves for another node"""
 
 
 def install(commit: str = COMMIT) -> Path:
@@ -43,6 +45,8 @@ def _unpack_and_sync(commit: str, tree: Path) -> None:
     environment = {name: value for name, value in os.environ.items() if name != "VIRTUAL_ENV"}
     uv = shutil.which("uv") or ROOT / "build/uv/bin/uv"
     subprocess.run([uv, "sync", "-q", "--frozen", "--python", "/usr/bin/python3"], cwd=tree, env=environment, check=True)
+    (packages,) = tree.glob(".venv/lib/python*/site-packages")
+    (packages / "resolve_path.pth").write_text(RESOLVE_PATH)
     (tree / "installed").touch()
 
 
