@@ -12,8 +12,6 @@ from tests.e2e.lab.load_parts import pages
 RATE = 15
 WEB_GRACE = 8
 """httpd drops a SYN when its listen queue is full. The client repeats it to the same pod after 1, 3 and 7 s"""
-ALWAYS_SYN_COOKIES = {"name": "net.ipv4.tcp_syncookies", "value": "2"}
-"""When packets are late, httpd's short queue answers a SYN with a cookie and its repetition without one, and Linux resets the connection"""
 OLD = "10.64.0.0/16"
 NEW = "10.70.0.0/16"
 SERVICES = "10.96.0.0/16"
@@ -28,7 +26,6 @@ def deployment(name, replicas=1, node="", grace=3):
     container = {"name": "main", "image": "moorings.dev/busybox:1", "command": ["sh", "-c", SERVE]}
     container["readinessProbe"] = {"tcpSocket": {"port": 8080}, "periodSeconds": 1, "timeoutSeconds": 10}
     pod = {"terminationGracePeriodSeconds": grace, "containers": [container]}
-    pod["securityContext"] = {"sysctls": [ALWAYS_SYN_COOKIES]}
     pod["tolerations"] = [{"operator": "Exists", "effect": "NoExecute"}]
     pod["nodeSelector"] = {"kubernetes.io/hostname": node} if node else {}
     template = {"metadata": {"labels": {"app": name}}, "spec": pod}

@@ -124,6 +124,7 @@ def test_a_full_range_is_reported_and_an_added_one_serves_a_new_node_without_a_r
         assert net.fetch("web", "http://further/cgi-bin/peer") and net.source_seen_by("web", client[0]) in net.addresses("web")
 
 
+@pytest.mark.alone  # beside other labs, the restarts delay packets for seconds, and httpd's listen queue overflows
 @pytest.mark.parametrize(("transport", "proxy"), [("vxlan", "nftables"), ("wireguard", "ebpf")])
 def test_a_replaced_range_keeps_old_and_new_pods_connected_resumes_and_goes_back(request, tmp_path, transport, proxy):
     sections = {"network": {"backend": transport}, "services": {"backend": proxy}, "cloud": {"backend": "metal"}}
