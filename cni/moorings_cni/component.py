@@ -327,8 +327,8 @@ class CniComponent:
     async def _take_ranges(self, mine: Object | None, network: PodNetwork, blocks: NodeBlocks | None) -> None:
         assigned = spec_ranges(mine)
         if assigned or blocks is None or mine is None:
-            network.ipam.use(assigned)
             network.standby_ranges = standby_ranges(mine) if mine else network.standby_ranges
+            network.ipam.use(assigned)  # last: on a full disk it takes the ranges and then raises
             return
         if self._pool and (ranges := self._context.ranges.current):
             self._pool.use(ranges.pods)
