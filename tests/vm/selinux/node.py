@@ -1,7 +1,7 @@
 """A node with containerd under SELinux, on which the tests act as the kubelet.
 
-containerd and the policy choose all labels of containers. In place of the chart's image, containers get this machine's /usr and the
-working tree. Source of what a kubelet does: upstream's pkg/kubelet/kubelet_pods.go (makeMounts), and CRI's api.proto.
+containerd and the policy choose all labels of containers. In place of the chart's image, containers get this machine's /usr, Python
+and the working tree. Source of what a kubelet does: upstream's pkg/kubelet/kubelet_pods.go (makeMounts), and CRI's api.proto.
 """
 
 from __future__ import annotations
@@ -83,17 +83,18 @@ def containerd() -> Iterator[None]:
 
 
 def _share_programs() -> None:
-    """Make views of /usr and the working tree with the type that an image's files have in a container."""
+    """Make views of /usr, Python and the working tree with the type that an image's files have in a container."""
     (PROGRAMS / "empty").mkdir(parents=True)
-    for name, source in (("usr", "/usr"), ("tree", machine.ROOT)):
+    for name, source in (("usr", "/usr"), ("python", sys.base_prefix), ("tree", machine.ROOT)):
         (PROGRAMS / name).mkdir()
         options = f"lowerdir={source}:{PROGRAMS}/empty,context=system_u:object_r:container_file_t:s0"
         run("mount", "-t", "overlay", "-o", options, name, PROGRAMS / name)
 
 
 def _program_mounts() -> list[MountSpec]:
-    places = {"usr": "/usr", "usr/lib": "/lib", "usr/lib64": "/lib64", "usr/sbin": "/sbin", "tree": str(machine.ROOT)}
-    return [MountSpec(str(PROGRAMS / source), target, read_only=True) for source, target in places.items()]
+    sources = {"/usr": "usr", "/lib": "usr/lib", "/lib64": "usr/lib64", "/sbin": "usr/sbin"}
+    sources |= {sys.base_prefix: "python", str(machine.ROOT): "tree"}
+    return [MountSpec(str(PROGRAMS / source), target, read_only=True) for target, source in sources.items()]
 
 
 def _import_images() -> None:
