@@ -60,6 +60,32 @@ async def test_a_driver_that_was_killed_beside_its_sockets_is_uninstalled(agents
         zygote.wait(pid)
 
 
+async def test_a_driver_that_replaces_its_socket_after_the_scan_is_not_dropped(agents, monkeypatch, caplog):
+    caplog.set_level("INFO")
+    sockets = driver_registration._sockets
+    scans = []
+
+    def replaced_after_the_first_scan(directory, pattern):
+        found = list(sockets(directory, pattern))
+        if found:
+            scans.append(found)
+            os.utime(found[0][0], (1, 1))
+        return found
+
+    async def has_scanned_twice_more():
+        os.utime(registry)
+        return len(scans) >= before + 2
+
+    monkeypatch.setattr(driver_registration, "_sockets", replaced_after_the_first_scan)
+    registry = await agents.node("a")
+    agents.hostpath(registry, "i-a")
+    await agents.registered("a")
+    before = len(scans)
+    await agents.until(has_scanned_twice_more)
+    messages = [record.getMessage() for record in caplog.records if record.name == driver_registration.__name__]
+    assert [message.partition(" driver=")[0] for message in messages] == ["driver registered"]
+
+
 async def _has(agents, volumes):
     return len(await agents.names(PERSISTENT_VOLUMES)) == volumes
 

@@ -6,6 +6,7 @@ Source: kubelet plugin registration v1 and csi_plugin.go (DeRegisterPlugin); CSI
 
 import asyncio
 import math
+import os
 import stat
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -216,6 +217,9 @@ class PluginWatcher:
         registration = CsiClient(path)
         try:
             info = await registration.call("GetInfo", timeout=5)
+            if _identity(path.stat()) != inode:  # a new driver has replaced a stale socket, and the next scan would drop it
+                self._refused[path] = (inode, 0.0, 0.0)
+                return
             if info.type != CSI_PLUGIN:
                 await self._register_other(registration, inode, info)
                 return
@@ -256,14 +260,19 @@ class PluginWatcher:
 
 
 def _sockets(directory: Path, pattern: str) -> Iterator[tuple[Path, int]]:
-    """Yield the sockets in a directory with their inodes, mixed with their times: a new socket often gets the inode of the one before."""
+    """Yield the sockets in a directory with their identities."""
     for path in directory.glob(pattern):
         try:
             status = path.stat()
         except FileNotFoundError:
             continue
         if stat.S_ISSOCK(status.st_mode):
-            yield path, hash((status.st_ino, status.st_mtime_ns))
+            yield path, _identity(status)
+
+
+def _identity(status: os.stat_result) -> int:
+    """Return a socket's inode, mixed with its time: a new socket often gets the inode of the one before."""
+    return hash((status.st_ino, status.st_mtime_ns))
 
 
 async def _ask(name: str, endpoint: Path) -> Driver:
