@@ -3,7 +3,6 @@
 import asyncio
 import base64
 import json
-import urllib.request
 from contextlib import asynccontextmanager, suppress
 from functools import partial
 from pathlib import Path
@@ -20,6 +19,7 @@ from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_labs.image.image_archive import DEMO
 from moorings_testing import builders, until
+from tests.support.urls import open_url
 from tests.upstream.deploy.images import render
 from tests.vm import packages
 
@@ -192,7 +192,7 @@ async def fetch(url):
     """Return the body, or None after an error."""
 
     def read():
-        with suppress(OSError), urllib.request.urlopen(url, timeout=5) as response:
+        with suppress(OSError), open_url(url, timeout=5) as response:
             return response.read().decode()
 
     return await asyncio.to_thread(read)
