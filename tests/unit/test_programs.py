@@ -1,6 +1,7 @@
 """Both ways of running a program behave alike."""
 
 import asyncio
+import os
 from functools import partial
 from pathlib import Path
 
@@ -69,6 +70,7 @@ async def test_a_cancellation_during_the_start_kills_the_children_too(tmp_path):
     pid_file = tmp_path / "pid"
     pid_file.touch()
     command = ["sh", "-c", "sleep 200 & echo $! >pid; wait"]
+    descriptors = len(os.listdir("/proc/self/fd"))
     task = asyncio.create_task(programs.run_async(command, timeout=100, cwd=tmp_path, start_new_session=True))
     while not poll(pid_file.read_text, 0.5, 0.01):  # it blocks the loop, so that the pipes are not connected yet
         await asyncio.sleep(0)
@@ -76,3 +78,4 @@ async def test_a_cancellation_during_the_start_kills_the_children_too(tmp_path):
     await until(lambda: has_ended(pid_file), timeout=5)
     with pytest.raises(asyncio.CancelledError):
         await task
+    await until(lambda: len(os.listdir("/proc/self/fd")) <= descriptors, "the pipes are closed", timeout=5)
