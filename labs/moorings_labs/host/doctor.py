@@ -68,7 +68,11 @@ class Check:
     setup: Sequence[str] = ()
     """Shell lines with which an administrator repairs a failure"""
     is_last: bool = False
-    """Whether it runs after the others. BusyBox's modprobe does not wait for a module that another check is loading"""
+    """Whether it runs alone, after the others. BusyBox's modprobe does not wait for a module that another check is loading.
+
+    It is also for checks that import code: if one thread imports a package while another imports a submodule that the package needs,
+    one of them fails. Source: CPython, importlib._bootstrap._DeadlockError
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -148,7 +152,7 @@ def _need_check(users: Sequence[DeclaredNeed]) -> Check:
     def packages() -> Sequence[str]:
         return () if is_privileged and rootless.is_active() else _need_packages(first)
 
-    return Check(first.name, problem, costs, packages=packages, extra=first.extra)
+    return Check(first.name, problem, costs, packages=packages, extra=first.extra, is_last=True)
 
 
 def _need_problem(need: Need) -> str:
@@ -380,7 +384,7 @@ LAB_FEATURES = (
     _program_check("etcd", "etcd-server", "labs with several servers"),
     Check("sshd", _sshd, "the hosts of `up --like metal` and `--empty`", packages=lambda: ["openssh-server", "sudo"]),
     Check("ceph", ceph_daemons.missing, "labs with the storage backend ceph or cephfs and no monitors"),
-    Check("restic", _restic, "backups of volumes"),
+    Check("restic", _restic, "backups of volumes", is_last=True),
     Check("link shaping", _shaping, "rate, delay and loss on links", packages=partial(_package_if_missing, "iptables", "iptables")),
     Check("tzdata", partial(_path, "/usr/share/zoneinfo/Etc/UTC"), "time zones of CronJobs", packages=lambda: ["tzdata"]),
     _program_check("strace", "strace", "faults disk-full, io-error and slow-disk"),
@@ -428,7 +432,7 @@ def __getattr__(name: str) -> object:
 
 def addon_checks() -> list[Check]:
     """Return a check of each installed addon: with the parameters that it has by default."""
-    return [Check(f"addon {name}", partial(_addon, name), f"addon {name}") for name in sorted(installed("addon"))]
+    return [Check(f"addon {name}", partial(_addon, name), f"addon {name}", is_last=True) for name in sorted(installed("addon"))]
 
 
 def _addon(name: str) -> str:

@@ -33,7 +33,7 @@ def checks(text: str, source: str) -> list[doctor.Check]:
     return [
         *general,
         access_check.of(config),
-        doctor.Check("cluster file", partial(refusal, text, source), "labs from this file", needed=True),
+        doctor.Check("cluster file", partial(refusal, text, source), "labs from this file", needed=True, is_last=True),
     ]
 
 
