@@ -51,6 +51,7 @@ def _linked_namespace(machine: IPv4Interface, server: IPv4Interface) -> Iterator
         held.callback(outside.apply, [delete_link(name=machine_end.name)])  # the kernel would do it only after the command has ended
         _bring_up(inside, SERVER_END.name, server)
         _bring_up(outside, machine_end.name, machine)
+        inside.link(SERVER_END.name)  # until the kernel has noticed its carrier, it drops the reply. Source: rtnl_getlink
         yield netns
 
 
