@@ -23,7 +23,7 @@ echo {file} > cluster.yaml
 def checked(cluster=TWO_NODES, also=""):
     """Return a script in which `doctor` is satisfied, and a lab passes `moorings check`."""
     return f"""{_start(cluster)}
-moorings doctor -f cluster.yaml > doctor.txt || {{ cat doctor.txt; exit 1; }}
+moorings doctor -f cluster.yaml > doctor.txt || {{ grep FAILED doctor.txt | tr -s ' ' >&2; exit 1; }}
 moorings up --no-merge -f cluster.yaml --wait 15m
 moorings check {LAB} --timeout 15m --settle 2m
 {also}
