@@ -58,12 +58,14 @@ async def test_a_timeout_is_an_error_even_without_check(run):
 async def test_a_cancellation_kills_the_program_and_the_children_in_its_session(tmp_path, script, own_session):
     pid_file = tmp_path / "pid"
     pid_file.touch()
+    descriptors = len(os.listdir("/proc/self/fd"))
     task = asyncio.create_task(programs.run_async(["sh", "-c", script], timeout=100, cwd=tmp_path, start_new_session=own_session))
     await until(pid_file.read_text)
     task.cancel()
     with pytest.raises(asyncio.CancelledError):
         await task
     await until(lambda: has_ended(pid_file))
+    await until(lambda: len(os.listdir("/proc/self/fd")) <= descriptors, "the pipes are closed", timeout=5)
 
 
 async def test_a_cancellation_during_the_start_kills_the_children_too(tmp_path):
