@@ -20,7 +20,3 @@
 A package imports only packages that are further down this list. Core imports no backend: it finds them by entry point.
 To write a backend, start at `ports`.
 """
-
-from .base import compatibility
-
-compatibility.install()

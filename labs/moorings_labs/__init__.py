@@ -17,7 +17,6 @@
     access, egress                  traffic into a lab, and out of it
     host, rootless                  the machine's checks and cgroups; the namespaces that stand for it when the user is not root
     like, clouds, ceph              labs that imitate a platform; the doubles of clouds' APIs; a lab's own Ceph
-    _released                       modules that only programs written for earlier releases need
 
 The main parts import each other in this direction:
 
@@ -26,7 +25,3 @@ The main parts import each other in this direction:
 A cluster file comes in; namespaces, processes and a kubeconfig go out. Every name of a lab carries its id, so that taking one down touches
 nothing else.
 """
-
-import moorings_core  # noqa: F401  installs the finder of moved modules
-
-__path__.append(f"{__path__[0]}/_released")

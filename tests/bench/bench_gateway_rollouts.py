@@ -96,7 +96,7 @@ class Bench:
 
     def __init__(self, lab: Cluster, client: places.Place, scratch: Path) -> None:
         self.lab, self.client, self.scratch = lab, client, scratch
-        lab.moorings("load", str(_image(scratch)))
+        lab.moorings("image", "load", str(_image(scratch)))
         lab.apply(WEB)
         self.change_pods(REPLICAS, "get", "deployment/web")
         self.address = lab.wait_for("an address", lambda: lab.get("ingress", "web")["status"]["loadBalancer"]["ingress"][0]["ip"])

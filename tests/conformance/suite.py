@@ -68,7 +68,7 @@ def with_images(lab: Cluster, wanted: Sequence[str]) -> Iterator[None]:
     """Give every node the images that the wanted specs ask for, and stand in for their registry: some specs pull theirs Always."""
     with tempfile.TemporaryDirectory() as directory:
         for archive in images.write(Path(directory), wanted):
-            lab.moorings("load", str(archive), timeout=LOAD_SECONDS)
+            lab.moorings("image", "load", str(archive), timeout=LOAD_SECONDS)
         with registry.serving(lab, images.REGISTRY, Path(directory)) as there:
             there.push(*images.pulled(wanted))
             with (

@@ -48,7 +48,7 @@ def _name_a_process_kubelet(lab: Cluster, nodes: Sequence[str], directory: Path)
 def _private_image(lab: Cluster, stack: ExitStack, directory: Path) -> None:
     directory.mkdir()
     write_archive(directory / "image.tar", Image((PRIVATE_IMAGE,), ("/bin/sh", "-c", PAUSE)))
-    lab.moorings("load", str(directory / "image.tar"))
+    lab.moorings("image", "load", str(directory / "image.tar"))
     stack.enter_context(registry.serving(lab, "gcr.io", directory, private=True, port=registry.PORT + 1)).push(PRIVATE_IMAGE)
     lab.apply(registry.TOKENS_FOR_NODES)
 

@@ -40,7 +40,7 @@ def _load_images(lab: Cluster) -> None:
         archive = Path(directory) / "image.tar"
         for image in IMAGES:
             write_archive(archive, image)
-            lab.moorings("load", str(archive), timeout=LOAD_SECONDS)
+            lab.moorings("image", "load", str(archive), timeout=LOAD_SECONDS)
 
 
 def _keep_queries_inside(lab: Cluster) -> None:

@@ -106,7 +106,7 @@ def _load_image(lab: Cluster) -> None:
         bash.chmod(0o755)
         archive = Path(directory) / "image.tar"
         write_archive(archive, Image((IMAGE,), ("pause",), ("/agnhost",), files | {"bin/bash": bash}))
-        lab.moorings("load", str(archive), timeout=LOAD_SECONDS)
+        lab.moorings("image", "load", str(archive), timeout=LOAD_SECONDS)
 
 
 def _output(lab: Cluster, options: argparse.Namespace) -> Iterator[str]:

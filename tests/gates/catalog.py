@@ -99,7 +99,7 @@ INSTRUMENTS = "labs/disks labs/faults labs/inside labs/instruments labs/links la
 CLOUDS = "cloud cloud/* labs/clouds labs/like"
 MOVES = "core/volumes core/controllers"
 
-ONLY_UNIT_TESTS = "core/capacity core/component_helpers core/simulated_nodes labs/_released labs/upstream"
+ONLY_UNIT_TESTS = "core/capacity core/component_helpers core/simulated_nodes labs/upstream"
 UNIT = _own("unit/all", "unit interface", f"{ONLY_UNIT_TESTS} {API} core/controllers core/scheduler testing scripts docs docs/*")
 SAMPLES = "samples"
 """The area whose suites run a part of a search, another one for each MOORINGS_TEST_OFFSET. RELEASE has the whole searches."""
@@ -133,7 +133,7 @@ OWN = (
     _own("e2e/monitoring", "e2e/monitoring", "core/health core/monitoring core/network deploy/chart"),
     _own("e2e/tutorials", "e2e/tutorials", "docs/tutorials core/cli labs/cli labs/bundled labs/examples"),
     _own("e2e/upgrades", "e2e/upgrades", "core core/clusters labs labs/lifecycle labs/node"),
-    _own("e2e/others", "e2e", "proxy proxy/* gateway gateway/* core/compatibility core/ports core/standalone labs/_released"),
+    _own("e2e/others", "e2e", "proxy proxy/* gateway gateway/* core/ports core/standalone"),
     _own("install/all", INSTALLATION, "scripts labs/examples docs/tutorials", uses_proxy=True),
     _own("clouds/labs", "e2e/clouds", f"{CLOUDS} csi/disks"),
     _own("ceph/drivers", "ceph", "csi csi/ceph"),

@@ -28,7 +28,7 @@ KUSTOMIZATION = {"resources": ["base"], "patches": [{"target": {"kind": "Deploym
 def deployed(lab: Cluster, program: Path, directory: Path) -> Iterator[None]:
     """Have metrics-server serve metrics.k8s.io on a lab; its archive and manifests are written into a directory."""
     image_archive.write_archive(directory / "image.tar", Image((NAME,), (), ("/metrics-server",), {"metrics-server": program}))
-    lab.moorings("load", str(directory / "image.tar"))
+    lab.moorings("image", "load", str(directory / "image.tar"))
     (directory / "base").symlink_to(program.with_name("metrics-server-manifests"))
     (directory / "kustomization.yaml").write_text(json.dumps(KUSTOMIZATION))
     lab.kubectl("apply", "-k", str(directory))

@@ -8,7 +8,6 @@
     pki                 certificates, tokens and kubeconfigs
     monitoring          metrics and periodic probes
     terminal            the plans, tables and progress lines of commands
-    compatibility       the import paths, types and backend factories of earlier releases
 
 The single modules, by topic:
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from moorings_core.base import atomic_files
 from moorings_core.ports.errors import MooringsError
 
-VERSION = "0.5.0"
+VERSION = "0.6.0.dev0"
 """It also ends a node's kubeletVersion, so it has to be valid build metadata of Semantic Versioning"""
 FIRST_VERSION = "0.1.0"
 SECOND_VERSION = "0.2.0"

@@ -6,7 +6,6 @@ from pathlib import Path
 
 import click
 
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.config import installation
 
 from .cluster_options import Default, choosing_cluster
@@ -18,6 +17,3 @@ KUBECONFIG = click.option(
     help="an administrator's kubeconfig; default: $KUBECONFIG, or that of the server on this host",
 )
 with_server = choosing_cluster(Default.SERVER, KUBECONFIG)
-
-
-__getattr__ = names_moved_to("moorings_core.client.admin_client")

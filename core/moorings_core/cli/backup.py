@@ -6,7 +6,6 @@ from pathlib import Path
 
 import click
 
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.terminal.plan_review import announce_host
 from moorings_core.base.terminal.plans import Method, PlanStep
 from moorings_core.clusters.store_backups.save import save
@@ -35,6 +34,3 @@ def command(file: Path, data: Path, config_file: Path | None, force: bool = Fals
         preview.show(PlanStep(str(file), contents, Method.CREATE, losses=losses))
     else:
         click.echo(f"{contents} in {file}")
-
-
-__getattr__ = names_moved_to("moorings_core.kubernetes.store.store_choice")

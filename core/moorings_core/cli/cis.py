@@ -8,7 +8,6 @@ from pathlib import Path
 
 import click
 
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.terminal.finding_output import Layout, exit_code
 from moorings_core.health.cis.rows import check_all
 from moorings_core.ports.findings import Verdict
@@ -38,6 +37,3 @@ def command(cluster: ChosenCluster, data: Path, output: str) -> None:
     findings = cluster.run(partial(check_all, lab_data(cluster) or data))
     LAYOUT.show(findings, output)
     sys.exit(exit_code(findings))
-
-
-__getattr__ = names_moved_to("moorings_core.health.cis.rows")

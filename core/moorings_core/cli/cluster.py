@@ -8,7 +8,6 @@ from pathlib import Path
 
 import click
 
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.terminal.finding_output import exit_code
 from moorings_core.client.admin_client import connected
 from moorings_core.clusters.apply.options import ApplyOptions
@@ -80,6 +79,3 @@ def report(found: list[Finding], output: str) -> None:
     """Print findings and exit, with 1 if any needs attention."""
     LAYOUT.show(found, output)
     sys.exit(exit_code(found))
-
-
-__getattr__ = names_moved_to("moorings_core.health.cluster_status")

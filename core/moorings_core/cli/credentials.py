@@ -6,7 +6,6 @@ from pathlib import Path
 
 import click
 
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.pki.node_credentials import NodeCredentials
 from moorings_core.base.terminal.plan_review import announce_host
 from moorings_core.base.terminal.plans import Method, PlanStep
@@ -49,6 +48,3 @@ def command(
         preview.show(PlanStep(str(out), f"credentials of {node}", Method.CREATE, losses=[loss] if NodeCredentials(out).exist() else []))
     else:
         click.echo(str(out))
-
-
-__getattr__ = names_moved_to("moorings_core.clusters.nodes.credentials")

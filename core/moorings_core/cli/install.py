@@ -9,7 +9,6 @@ from pathlib import Path
 
 import click
 
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.terminal.plan_review import announce_host
 from moorings_core.base.terminal.plans import Method, PlanStep
 from moorings_core.clusters.install import agent as agent_installation
@@ -174,6 +173,3 @@ def _installed(role: str, directory_option: str, *, foreground: bool) -> Flags |
 
 def _given(option: str, value: object) -> list[str]:
     return [f"--{option}", str(value)] if is_given(option) else []
-
-
-__getattr__ = names_moved_to("moorings_core.clusters.install.install_wait")

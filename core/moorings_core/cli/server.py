@@ -8,7 +8,6 @@ from uuid import UUID
 import click
 
 from moorings_core.base import call_log
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.log import setup_logging
 from moorings_core.base.values.names import certificate_name
 from moorings_core.clusters.restarts import code_stamp
@@ -59,6 +58,3 @@ def command(
         call_log.enable(cloud_call_log)
     code_stamp.mark_this_process()
     run_server(config_file, data, advertise, bind, Identity(str(cluster_uid or ""), names))
-
-
-__getattr__ = names_moved_to("moorings_core.processes.server.main")

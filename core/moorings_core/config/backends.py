@@ -6,7 +6,6 @@ import functools
 from collections.abc import Awaitable, Mapping
 from typing import TYPE_CHECKING, Any, Literal, overload
 
-from moorings_core.base.compatibility.backends import adapt
 from moorings_core.base.entry_points import EntryPoint, entry_points
 from moorings_core.ports.backend import Backend, Component, Preflight
 from moorings_core.ports.errors import MooringsError, reason_of
@@ -55,9 +54,8 @@ def installed(port: str) -> dict[str, EntryPoint]:
 
 def load(port: str, name: str) -> Backend[Any, Any]:
     """Import a backend. Raises UnknownBackend, BrokenBackend."""
-    found = registered(port, name)
-    backend = adapt(port, found)
-    if backend is None:
+    backend: Backend[Any, Any] = registered(port, name)
+    if not hasattr(backend, "create"):
         entry = installed(port)[name]
         raise BrokenBackend(f"the {port} backend {name!r} ({entry.value}) has no function create(context, parameters)")
     return backend

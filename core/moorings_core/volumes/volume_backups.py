@@ -6,7 +6,6 @@ A *task* is a VolumeBackup, a VolumeRestore or a RepositoryRequest. One mover po
 import re
 from typing import TypedDict
 
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.component_helpers.volume_marks import AWAITS_DATA, GROUP, is_task_reference
 from moorings_core.base.values import cron
 from moorings_core.ports.objects import Key, Object, annotations_of, namespace_of, owner_references_of, status_of
@@ -148,6 +147,3 @@ def address_problem(url: str, endpoint: str, *, has_relay: bool = False) -> str:
     if endpoint and not _ENDPOINT.fullmatch(endpoint):
         return f"{endpoint[:200]!r} is not an endpoint: expected https://HOST or http://HOST:PORT, without a path"
     return ""
-
-
-__getattr__ = names_moved_to("moorings_core.base.component_helpers.volume_marks")

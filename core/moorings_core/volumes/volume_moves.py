@@ -1,6 +1,5 @@
 """VolumeMoves: phases, and the labels and annotations by which the controller, the agents and the command line know their objects."""
 
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.component_helpers.volume_marks import FORGOTTEN, FORMER, ROLE, role_of
 from moorings_core.ports.objects import Object, annotation_of, key_of, labels_of, resource_version_of, status_of, uid_of
 
@@ -75,6 +74,3 @@ def forgetting(volume: Object) -> Object:
         "metadata": {**metadata, "resourceVersion": resource_version_of(volume)},
         "spec": {"persistentVolumeReclaimPolicy": annotation_of(volume, POLICY) or "Retain"},
     }
-
-
-__getattr__ = names_moved_to("moorings_core.base.component_helpers.volume_marks")

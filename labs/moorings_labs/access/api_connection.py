@@ -12,7 +12,6 @@ from urllib.parse import urlsplit
 
 import orjson
 
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.client import kubeconfig
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.errors import MooringsError
@@ -65,6 +64,3 @@ def _parse(file: Path, content: bytes) -> kubeconfig.Credentials:
 @lru_cache(maxsize=16)
 def _context(credentials: kubeconfig.Credentials, stamps: object) -> ssl.SSLContext:
     return kubeconfig.tls_context(credentials)
-
-
-__getattr__ = names_moved_to("moorings_labs._released.kubectl_calls")

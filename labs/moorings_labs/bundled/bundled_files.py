@@ -2,8 +2,6 @@
 
 from pathlib import Path
 
-from moorings_core.base.compatibility.moved_modules import names_moved_to
-
 HERE = Path(__file__).parents[1]
 
 
@@ -16,6 +14,3 @@ def monitoring_files() -> Path:
     """Return the directory of the files for Prometheus and Grafana. In the repository it is in the chart, since Helm reads only that."""
     installed = HERE / "examples/monitoring"
     return installed if installed.is_dir() else HERE.parents[1] / "deploy/chart/monitoring"
-
-
-__getattr__ = names_moved_to("moorings_core.cli.cluster_file_argument")

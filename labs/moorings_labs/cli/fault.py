@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.cli.option_types import ChoiceWithSynonyms, Percent, Seconds, WholePercent, WholeSeconds
 from moorings_core.cli.options import OUTPUT, WAIT, with_dry_run
 from moorings_labs.faults.keywords import OPTIONS_BY_KIND, Choice, Number, Option, flag
@@ -213,6 +212,3 @@ def heal(node_name: str, name: str | None, kinds: tuple[str, ...], wait: float, 
         raise click.UsageError("give --id or a target, not both")
     else:
         healing.heal_by_id(lab, fault_id, kinds, wait)
-
-
-__getattr__ = names_moved_to("moorings_labs._released.fault_options", "moorings_labs.faults.keywords")

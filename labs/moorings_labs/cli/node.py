@@ -6,7 +6,6 @@ import asyncio
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.terminal.plan_review import Review
 from moorings_core.cli.node import node
 from moorings_core.cli.options import WAIT
@@ -97,6 +96,3 @@ def start(node_name: str, name: str | None, wait: float) -> None:
     name, node = lab_argument.node_of(node_name, name)
     lab_argument.announce_lab(name)
     asyncio.run(lab_lifecycle.start(find_lab(name), node, wait))
-
-
-__getattr__ = names_moved_to("moorings_core.cli.node")

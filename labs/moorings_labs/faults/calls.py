@@ -9,7 +9,6 @@ from dataclasses import asdict
 from functools import partial
 from subprocess import CompletedProcess
 
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.kernel.namespaces import call_in, own
 from moorings_core.ports.errors import MooringsError
 from moorings_labs import layout
@@ -85,6 +84,3 @@ def _failing_as(failure: Failure, lab: str, words: Sequence[str]) -> Iterator[No
     except (MooringsError, OSError) as error:
         code = error.exit_code if isinstance(error, MooringsError) else 1
         raise failure(_failed_command(lab, words, code, f"moorings: {error}\n")) from None
-
-
-__getattr__ = names_moved_to("moorings_labs._released.fault_options")

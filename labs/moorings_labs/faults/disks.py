@@ -5,7 +5,6 @@ from abc import abstractmethod
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.terminal.progress import say
 from moorings_core.kernel import filesystems
 from moorings_labs.disks import filling, power, throttle, volumes
@@ -184,6 +183,3 @@ def _alike(fault: FaultRecord, others: Sequence[FaultRecord], disk: Disk) -> lis
 
 def _has_kept_power(fault: FaultRecord, node: str) -> bool:
     return node in fault.boots and bool(node_processes.pid_with(fault.boots[node]))
-
-
-__getattr__ = names_moved_to("moorings_labs.faults.disk_tracers")

@@ -6,7 +6,6 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from moorings_core.base import patience, programs
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.polling import poll
 from moorings_core.base.terminal.progress import say
 from moorings_labs.disks.disk import Disk
@@ -89,6 +88,3 @@ def _import(plan: NodePlan, archive: StoredArchive, title: str) -> None:
         raise LabError(f"node {node}: importing {title} failed: {done.stderr.strip()}")
     Disk(plan.layout, node).sync()  # containerd does not sync the layers that it unpacks
     _receipt(plan, archive).touch()
-
-
-__getattr__ = names_moved_to("moorings_labs.cli.image_arguments")

@@ -6,7 +6,6 @@ Source: moby, daemon/names (RestrictedNamePattern).
 
 import re
 
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.clusters.nodes.node_names import BadName
 
 LAB = re.compile(r"[a-zA-Z0-9_][a-zA-Z0-9_.-]{0,127}")
@@ -25,6 +24,3 @@ def split_node(text: str) -> tuple[str | None, str]:
     """Return the lab and the node that LAB/NODE names; NODE alone names no lab."""
     lab, slash, node = text.rpartition("/")
     return (lab, node) if slash else (None, node)
-
-
-__getattr__ = names_moved_to("moorings_core.clusters.nodes.node_names")

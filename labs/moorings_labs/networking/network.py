@@ -11,7 +11,6 @@ from pathlib import Path
 
 from moorings_cni.transports.underlay import send_gratuitous_arp
 from moorings_core.base import programs
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.kernel.namespaces import call_in, is_netns
 from moorings_core.kernel.rtnetlink import connect
 from moorings_core.kernel.rtnetlink.messages import delete_link
@@ -134,6 +133,3 @@ def _announce(node: Device, address: str) -> None:
                 send_gratuitous_arp(link, [IPv4Address(address)])
 
     call_in(node.netns, send)
-
-
-__getattr__ = names_moved_to("moorings_labs._released.one_switch")

@@ -1,12 +1,10 @@
 """How the contracts make a backend of each port, see moorings_core.ports.backend."""
 
-import functools
+import pkgutil
 from collections.abc import Mapping
-from importlib import import_module
 from pathlib import Path
 from typing import Any
 
-from moorings_core.base.compatibility.backends import adapt
 from moorings_core.config import backends
 from moorings_core.ports.backend import Component, Preflight
 from moorings_core.ports.client import Client
@@ -23,9 +21,8 @@ def load(port: str, backend: str) -> Any:
     """Return a backend by the name of its entry point, by "module:attribute" or by "module:". Raises UnknownBackend, BrokenBackend."""
     if ":" not in backend:
         return backends.load(port, backend)
-    module, _, attribute = backend.partition(":")
-    found = adapt(port, functools.reduce(getattr, filter(None, attribute.split(".")), import_module(module)))
-    if found is None:
+    found = pkgutil.resolve_name(backend)
+    if not hasattr(found, "create"):
         raise backends.BrokenBackend(f"{backend} has no function create(context, parameters)")
     return found
 

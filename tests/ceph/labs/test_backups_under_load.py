@@ -104,7 +104,7 @@ def test_every_backup_under_load_restores_consistently(backend, archive, tmp_pat
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path / "config"))
     storage, method = BACKENDS[backend]
     with temporary_lab(CLUSTER.format(storage), request) as lab:
-        lab.moorings("load", str(archive), timeout=300)
+        lab.moorings("image", "load", str(archive), timeout=300)
         for namespace in ("shop", "copy"):
             lab.create_namespace(namespace)
         lab.apply(claim("data", "128Mi") + claim("wal", "96Mi"), "shop")

@@ -42,7 +42,7 @@ def run(command):
 
 def test_postgresql_keeps_its_commits(lab, namespace, tmp_path):
     write_archive(tmp_path / "image.tar", image(IMAGE, tmp_path))
-    lab.moorings("load", str(tmp_path / "image.tar"), timeout=300)
+    lab.moorings("image", "load", str(tmp_path / "image.tar"), timeout=300)
     lab.apply(stateful_set(json.dumps(SERVER), POD), namespace)
 
     def serving(other_than=""):

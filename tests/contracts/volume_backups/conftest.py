@@ -22,7 +22,7 @@ class Jobs:
     def start(self, job, volume, options):
         place = {"node": "node", "scratch": str(self.directory / f"scratch-{uuid.uuid4()}"), "locks": str(self.directory / "locks")}
         place |= {"volume": str(volume), "root": root_of(str(volume))} if volume else {}
-        command = [sys.executable, "-m", "moorings_core.volume_copy"]  # the name that the releases have too
+        command = [sys.executable, "-m", "moorings_core.volumes.copier"]
         process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=self.environment)
         print(json.dumps({"job": job, "repository": self.repository, "place": place, "options": options}), file=process.stdin, flush=True)
         return process

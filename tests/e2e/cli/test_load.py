@@ -1,4 +1,4 @@
-"""`moorings load` takes images by name from docker, podman and containerd of the machine: real ones, with directories of their own."""
+"""`moorings image load` takes images by name from real installations of docker, podman and containerd, with their own directories."""
 
 import json
 import os
@@ -141,7 +141,7 @@ def test_nodes_run_images_loaded_by_name(docker, only, archive, lab, namespace):
     file, name = archive
     run([docker, "load", "--input", str(file)])
     (only / "ctr").symlink_to("/usr/bin/ctr")
-    rows = json.loads(lab.moorings("load", name, "-o", "json").stdout)["nodes"]
+    rows = json.loads(lab.moorings("image", "load", name, "-o", "json").stdout)["nodes"]
     assert {row["state"] for row in rows} == {"loaded"}
     lab.kubectl("run", "own", "-n", namespace, f"--image={name}", "--image-pull-policy=Never", "--", "sleep", "1000")
     lab.wait_ready("own", namespace=namespace)

@@ -69,7 +69,7 @@ def test_a_missing_prerequisite_is_reported_in_one_sentence(before, words):
         (("status", "--name", "a/b"), 2),
         (("up", "--name", ""), 2),
         (("up", "-p", "80"), 2),
-        (("load", "/no/such.tar", "--name", "nowhere"), 2),
+        (("image", "load", "/no/such.tar", "--name", "nowhere"), 2),
         (("up", "-f", "/no/such/file"), 2),
         (("up", "--wait", "soon"), 2),
         (("fly",), 2),
@@ -150,14 +150,14 @@ def test_logs_of_a_node_and_of_a_component(lab):
 def test_an_archive_is_loaded_on_every_node_and_something_else_is_refused(lab, tmp_path):
     archive, name = tmp_path / "image.tar", f"example.org/loaded:{os.getpid()}"
     image_archive.busybox_archive(archive, (name,))
-    rows = json.loads(lab.moorings("load", str(archive), "-o", "json").stdout)["nodes"]
+    rows = json.loads(lab.moorings("image", "load", str(archive), "-o", "json").stdout)["nodes"]
     assert {row["name"]: row["state"] for row in rows} == dict.fromkeys(("node-1", "node-2", "node-3"), "loaded")
     for node in ("node-1", "node-3"):
         status = lab.get("node", node)["status"]
         assert status["nodeInfo"]["architecture"] == image_architecture.native()
     wrong = tmp_path / "wrong.tar"
     wrong.write_text("not an archive")
-    refused = lab.moorings("load", str(wrong), check=False)
+    refused = lab.moorings("image", "load", str(wrong), check=False)
     assert refused.returncode == 1
     assert "is not an image archive" in refused.stderr
 

@@ -7,7 +7,6 @@ from contextlib import contextmanager
 import pytest
 
 from moorings_core.base import patience
-from moorings_labs.access import api_connection, direct_apply, direct_get, direct_wait, direct_writes
 from moorings_labs.cluster import Cluster, CommandFailed, WaitTimeout
 
 from .pods_support import config_map, pod
@@ -95,20 +94,6 @@ def test_a_deletion_whose_timeout_has_stretched_does_not_await_a_successor(lab, 
             release(lab, namespace)
         deletion.result()
     assert "not found" in failure_of(lab.get, "configmap", "held", "-n", namespace)
-
-
-def test_the_released_functions_for_a_kubeconfig_work(lab, namespace):
-    file = lab.kubeconfig
-    text = json.dumps(pod("one"))
-    words = ("pod", "one", "-n", namespace)
-    assert not direct_writes.create_namespace(file, namespace)
-    assert direct_apply.create_new(file, text, namespace) is None
-    assert direct_apply.create_new(file, text, namespace) == direct_apply.Remainder(text)
-    assert direct_wait.wait_ready(file, ["one"], namespace, 60)
-    assert direct_get.get(file, words)["status"]["phase"] == "Running"
-    lab.wait_for("the pod is gone", direct_writes.delete(file, "pod", "one", namespace))
-    with pytest.raises(api_connection.KubectlFailure, match="not found"):
-        direct_get.get(file, words, reports_absence=True)
 
 
 def test_a_command_in_a_node_runs_as_under_moorings_exec(lab, programs):

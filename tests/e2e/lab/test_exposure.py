@@ -236,7 +236,7 @@ def test_a_loaded_image_writes_nothing_outside_of_its_layers(lab, tmp_path, way)
     files = {"config.json": config, "layer.tar": layer, "manifest.json": manifest}
     (tmp_path / "image.tar").write_bytes(tar_of(*((name, tarfile.REGTYPE, content) for name, content in files.items())))
     lab.node(NODE, "test", "-d", str(outside))
-    done = lab.moorings("load", str(tmp_path / "image.tar"), check=False)
+    done = lab.moorings("image", "load", str(tmp_path / "image.tar"), check=False)
     assert done.returncode == 0 or "failed to extract layer" in done.stderr, done.stderr
     assert list(outside.iterdir()) == []
 

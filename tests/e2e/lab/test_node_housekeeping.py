@@ -96,7 +96,7 @@ def ctr(lab, *words):
 def load(lab, directory, name, size):
     (directory / "content").write_bytes(os.urandom(size))
     write_archive(directory / "image.tar", Image((name,), files={"content": directory / "content"}))
-    lab.moorings("load", str(directory / "image.tar"))
+    lab.moorings("image", "load", str(directory / "image.tar"))
 
 
 def test_under_memory_pressure_the_pod_beyond_its_request_is_evicted(small, pods):

@@ -73,7 +73,7 @@ def test_up_does_not_take_a_cluster_file_for_a_name(fail, monkeypatch, tmp_path,
 
 def test_every_command_has_one_section_in_the_help():
     commands = cli.group.list_commands(click.Context(cli.group))
-    assert sorted(" ".join(overview.SECTIONS.values()).split()) == [name for name in commands if name != "load"]
+    assert sorted(" ".join(overview.SECTIONS.values()).split()) == list(commands)
     assert overview.sections(["up", "theirs"])[overview.OTHERS] == ["theirs"]
 
 

@@ -32,5 +32,5 @@ def test_all_imported_names_exist():
 
 
 def test_missing_modules_and_names_are_found():
-    source = "from moorings_core import programs, lost\ndef late():\n    from moorings_core.gone import name"
+    source = "from moorings_core import base, lost\ndef late():\n    from moorings_core.gone import name"
     assert list(missing_names(source)) == ["moorings_core.lost", "moorings_core.gone.name"]

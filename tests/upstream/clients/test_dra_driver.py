@@ -62,7 +62,7 @@ def cluster(make_lab, program, examples, tmp_path):
     names = sorted(set(re.findall(r"image: (\S+)", "".join(examples.values()))))
     image = Image((IMAGE, *names), files={"driver": program("dra-test-driver"), "agnhost": agnhost})
     image_archive.write_archive(tmp_path / "image.tar", image)
-    lab.moorings("load", str(tmp_path / "image.tar"))
+    lab.moorings("image", "load", str(tmp_path / "image.tar"))
     lab.kubectl("create", "namespace", NAMESPACE)
     lab.kubectl("label", "namespace", NAMESPACE, "pod-security.kubernetes.io/enforce=privileged")
     lab.apply(examples["plugin-permissions"] + "---\n" + examples["deviceclass"], NAMESPACE)

@@ -60,7 +60,7 @@ def test_a_disk_is_made_attached_grown_and_moved(installed_file_disks, make_lab,
     root.mkdir()
     lab = make_lab(f"{CLUSTER}  mounts: [{root}]\n")
     for archive in (chart_image(), *(sidecar_image(name, tmp_path) for name in ("provisioner", "attacher", "resizer"))):
-        lab.moorings("load", str(archive), timeout=600)
+        lab.moorings("image", "load", str(archive), timeout=600)
     lab.apply(yaml.safe_dump_all(manifests(root, installed_file_disks)), "kube-system")
     for node in ("node-1", "node-2"):
         lab.kubectl("patch", "node", node, "-p", json.dumps({"spec": {"providerID": f"files:///z1/{node}"}}))

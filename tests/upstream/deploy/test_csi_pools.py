@@ -41,7 +41,7 @@ spec:
 def test_claims_are_provisioned_grow_and_go(make_lab, tmp_path):
     lab = make_lab(CLUSTER)
     for archive in (chart_image(), sidecar_image("provisioner", tmp_path), sidecar_image("resizer", tmp_path)):
-        lab.moorings("load", str(archive), timeout=600)
+        lab.moorings("image", "load", str(archive), timeout=600)
     node = layout.find(lab.name).node_root("node-1")
     parameters = {"poolSize": "4Gi", "poolFsType": "xfs"}
     csi = {"enabled": True, "resizer": True, "parameters": parameters, "dataDir": str(node / "csi-pool")}

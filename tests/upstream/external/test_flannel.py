@@ -35,7 +35,7 @@ def test_flannel_wires_the_pods_also_after_a_reboot(make_lab, tmp_path):
     files = _with_libraries({"opt/bin/flanneld": FLANNEL / "flanneld", **tools}) | {"flannel": FLANNEL / "flannel"}
     write_archive(tmp_path / "image.tar", Image(tuple(set(re.findall(r"image: (\S+)", manifest))), files=files))
     lab = make_lab(CLUSTER)
-    lab.moorings("load", str(tmp_path / "image.tar"))
+    lab.moorings("image", "load", str(tmp_path / "image.tar"))
     for node in ("node-1", "node-2"):  # flannel expects the reference plugins on its nodes
         lab.node(node, "cp", *(str(PLUGINS / name) for name in ("bridge", "host-local", "loopback", "portmap")), "/opt/cni/bin")
     lab.apply(manifest, "kube-flannel")

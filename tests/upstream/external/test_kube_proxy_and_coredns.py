@@ -38,7 +38,7 @@ def deploy(lab, directory, name, domain=DOMAIN):
         files = {"usr/local/bin/kube-proxy": UPSTREAM / name} | _with_libraries({"usr/sbin/nft": _program("nft")})
     if not (archive := directory / f"{name}.tar").exists():
         write_archive(archive, Image((re.search(r"image: (\S+)", text)[1],), files=files))
-        lab.moorings("load", str(archive))
+        lab.moorings("image", "load", str(archive))
     api = lab.get("endpointslice", "kubernetes")
     text = text.replace("API_SERVER", f"https://{api['endpoints'][0]['addresses'][0]}:{api['ports'][0]['port']}")
     text = text.replace("POD_CIDRS", PODS).replace("cluster.local", domain).replace("/etc/resolv.conf", "127.0.0.1:5300")

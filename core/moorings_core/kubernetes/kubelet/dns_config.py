@@ -5,14 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.config.resolv_conf import Dns
 from moorings_core.ports.cluster import ServicesConfig
 from moorings_core.ports.dns import cluster_dns_ip
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object, name_of, namespace_of
 
-__getattr__ = names_moved_to("moorings_core.config.resolv_conf")
 MAX_HOSTNAME = 64
 """Characters of a host name. Source: sethostname(2), HOST_NAME_MAX"""
 

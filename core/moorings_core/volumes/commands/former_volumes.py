@@ -6,7 +6,6 @@ from contextlib import suppress
 from dataclasses import replace
 
 from moorings_core.base.command_errors import SwapTimeout
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.component_helpers.volume_nodes import is_stranded, stranded_advice
 from moorings_core.base.terminal.plans import Method, PlanStep
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUMES, VOLUME_MOVES
@@ -19,7 +18,6 @@ from moorings_core.volumes.controllers.moves.start import is_over, uses_volume
 from moorings_core.volumes.planning.cluster_view import listed
 from moorings_core.volumes.volume_moves import FORMER_OF, MOVED_AT, POLICY, forgetting, is_former
 
-__getattr__ = names_moved_to("moorings_core.swaps.storage.leftovers")
 POLL_SECONDS = 0.05
 
 

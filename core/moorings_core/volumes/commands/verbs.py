@@ -5,7 +5,6 @@ from collections.abc import Collection, Sequence
 from contextlib import suppress
 
 from moorings_core.base.command_errors import SwapTimeout
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.component_helpers.storage_class import class_of
 from moorings_core.base.terminal import output
 from moorings_core.base.terminal.plan_review import TEXT_PREVIEW, Preview
@@ -186,6 +185,3 @@ def _kept(volume: Object) -> output.Row:
     claim = former_volumes.claim_of(volume)
     about = {"former volume": name_of(volume), "class": class_of(volume), "size": volume["spec"]["capacity"]["storage"]}
     return {"namespace": claim.namespace, "claim": claim.name, **about, "kept until": annotation_of(volume, KEEP_UNTIL) or NO_EXPIRY}
-
-
-__getattr__ = names_moved_to("moorings_core.swaps.storage.forgetting")

@@ -2,7 +2,6 @@
 
 import asyncio
 
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.ports.objects import Object, uid_of
 
 from .mounting import mount
@@ -10,7 +9,6 @@ from .node import MoverNode
 from .session import AWAY, SHORT_SECONDS, Session
 from .watched_move import WatchedMove
 
-__getattr__ = names_moved_to("moorings_core.volumes.mover.session")
 POLL_SECONDS = 0.1
 
 

@@ -16,8 +16,3 @@ def test_the_lifecycle_imports_neither_backends_nor_the_monitoring_library():
     done = subprocess.run([sys.executable, "-c", IMPORTS], capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
     assert "prometheus_client" not in done.stdout.split()
-
-
-def test_a_star_import_has_the_checks_that_are_computed_on_use():
-    script = "from moorings_labs.doctor import *; assert len(CHECKS) == len(NEEDED) + len(OPTIONAL)"
-    subprocess.run([sys.executable, "-c", script], check=True)

@@ -17,7 +17,7 @@ def load(lab, tmp_path_factory):
     def give(image: Image) -> None:
         archive = tmp_path_factory.mktemp("image") / "image.tar"
         image_archive.write_archive(archive, image)
-        lab.moorings("load", str(archive))
+        lab.moorings("image", "load", str(archive))
         archive.unlink()
 
     return give

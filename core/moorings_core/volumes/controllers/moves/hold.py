@@ -2,7 +2,6 @@
 
 from collections.abc import Sequence
 
-from moorings_core.base.compatibility.moved_modules import names_moved_to
 from moorings_core.base.component_helpers.pod_references import claims
 from moorings_core.base.component_helpers.volume_marks import HOLD
 from moorings_core.base.component_helpers.volume_matching import size
@@ -22,8 +21,6 @@ from .placement import check_relocation
 from .preflight import Refused, check_access_modes, check_pods, kubectl, must_end_first, requested
 from .state import MoveState, users_of, workload_of
 from .switch import IN_PLACE, Switch
-
-__getattr__ = names_moved_to("moorings_core.volumes.controllers.moves.switch")
 
 
 def copying(state: MoveState, target: Object, switch: Switch = IN_PLACE) -> Result:

@@ -1,1 +1,0 @@
-"""Released as `moorings_labs.storage`; its other modules have moved to core."""
