@@ -28,9 +28,6 @@ class Backend:
 
         return CniComponent(context, parameters)
 
-    __call__ = create
-    """For packages that wrap a backend of the release before"""
-
     def transport(self, context: NodeContext, parameters: Mapping[str, Any]) -> Transport:
         """Return the transport to other nodes."""
         return self._transport(context, parameters)

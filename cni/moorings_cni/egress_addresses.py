@@ -1,8 +1,7 @@
 """Egress addresses: which source address a namespace's pods have outside the cluster, and which node they leave through. Pure.
 
 A Namespace's annotation `moorings.dev/egress-addresses` lists addresses. A node holds one if it is on one of the node's interfaces, or if
-a cloud backend's Lease names the node. Pods whose addresses have no holder are cut off from the outside: they get the node's address only
-while an agent of an earlier release runs, which may have the address without saying so.
+a cloud backend's Lease names the node. Pods whose addresses have no holder are cut off from the outside.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -13,8 +12,6 @@ from typing import NamedTuple
 from moorings_core.base.component_helpers.egress_addresses import EgressRequest, parse
 from moorings_core.client.events import EventType
 from moorings_core.ports.network import EGRESS_ADDRESSES, EGRESS_HELD, Peer
-from moorings_core.ports.node import FOLLOWS_SWAPS
-from moorings_core.ports.objects import Object, status_of
 
 ANNOTATION = EGRESS_ADDRESSES
 
@@ -56,13 +53,6 @@ def find_gateways(own: Peer, on_interfaces: Iterable[str], peers: Iterable[Peer]
     return gateways
 
 
-def has_earlier_agent(node: Object | None) -> bool:
-    """Whether a Node's agent neither publishes its egress addresses nor serves as a gateway."""
-    status = status_of(node or {})
-    is_agent = "+moorings" in (status.get("nodeInfo") or {}).get("kubeletVersion", "")
-    return is_agent and FOLLOWS_SWAPS not in (status.get("declaredFeatures") or ())  # one release brought both
-
-
 def applies(request: EgressRequest, version: int) -> bool:
     """Whether a request covers an IP version. An invalid entry may have been meant for either."""
     return bool(request.problem) or any(ip_address(address).version == version for address in request.addresses)
@@ -90,15 +80,6 @@ def pod_notices(namespace: str, request: EgressRequest, version: int, gateway: G
     elif not gateway.node.live:
         message = f"node {gateway.node.name} holds {gateway.address} and is not ready; no other node has an egress address of the namespace"
         yield Notice(namespace, "Warning", "EgressAddressUnavailable", message)
-
-
-def upgrade_notice(namespace: str, version: int, node: str) -> Notice:
-    """Return the warning for pods that keep their node's address, because of a node with an agent of an earlier release."""
-    message = (
-        f"no upgraded node holds one of the IPv{version} egress addresses, so traffic leaves with the address of each pod's node "
-        f"until all agents are upgraded, such as that of {node}"
-    )
-    return Notice(namespace, "Warning", "EgressAddressNotEnforced", message)
 
 
 def holder_notice(namespace: str, gateway: Gateway, cloud: str) -> Notice:

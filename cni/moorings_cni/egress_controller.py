@@ -21,7 +21,7 @@ from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object, annotations_of, name_of, resource_version_of
 
 from . import egress_tunnel, stale_flows
-from .egress_addresses import Notice, find_gateways, has_earlier_agent
+from .egress_addresses import Notice, find_gateways
 from .egress_plan import EgressPlan, namespace_of, plan
 from .masquerade import Masquerade
 
@@ -134,7 +134,7 @@ class EgressController:
             self.wake()
 
     def _node_changed(self, old: Object | None, new: Object | None) -> None:
-        if not self._annotated or facts(old) != facts(new) or has_earlier_agent(old) != has_earlier_agent(new):
+        if not self._annotated or facts(old) != facts(new):
             self._view = None
             self._node_changes += 1
             if self._annotated:
@@ -160,8 +160,7 @@ class EgressController:
             on_interfaces = sorted(listed & await asyncio.to_thread(_own_addresses))
             leases = {leased_address(lease): holder_of(lease) for lease in self._leases.items.values()}
             gateways = find_gateways(view.own, on_interfaces, view.peers, leases)
-            earlier = (peer.name for peer in view.peers if peer.live and has_earlier_agent(self._nodes.get(peer.name)))
-            desired = plan(requests, gateways, self._pods.values(), self._context.config.cloud.backend, next(earlier, ""))
+            desired = plan(requests, gateways, self._pods.values(), self._context.config.cloud.backend)
             self._is_idle = False
             await asyncio.to_thread(self._masquerade.set_egress, desired.elements(view.peers) if requests else {})
             self._plan = desired

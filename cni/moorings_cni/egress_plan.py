@@ -8,7 +8,7 @@ from moorings_core.base.component_helpers.egress_addresses import EgressRequest
 from moorings_core.ports.network import Attachment, Peer
 
 from . import egress_rules
-from .egress_addresses import Gateway, Notice, applies, choose, holder_notice, pod_notices, upgrade_notice
+from .egress_addresses import Gateway, Notice, applies, choose, holder_notice, pod_notices
 from .egress_tunnel import Tunnel, end_of
 
 
@@ -46,13 +46,8 @@ def namespace_of(attachment: Attachment) -> str:
     return attachment.pod.partition("/")[0]
 
 
-def plan(
-    requests: Mapping[str, EgressRequest], gateways: Mapping[str, Gateway], pods: Iterable[Attachment], cloud: str, earlier_node: str = ""
-) -> EgressPlan:
-    """Return a node's plan. requests: by namespace. gateways: by address. cloud: the name of the cloud backend.
-
-    earlier_node: a live one whose agent is of an earlier release, if there is any.
-    """
+def plan(requests: Mapping[str, EgressRequest], gateways: Mapping[str, Gateway], pods: Iterable[Attachment], cloud: str) -> EgressPlan:
+    """Return a node's plan. requests: by namespace. gateways: by address. cloud: the name of the cloud backend."""
     result = EgressPlan()
     for namespace, request in requests.items():
         for address in request.addresses:
@@ -64,9 +59,6 @@ def plan(
         if namespace in requests:
             version = ip_address(address).version
             gateway = choose(requests[namespace], version, gateways)
-            if earlier_node and gateway is None and applies(requests[namespace], version):
-                result.notices.add(upgrade_notice(namespace, version, earlier_node))
-                continue
             result.notices.update(pod_notices(namespace, requests[namespace], version, gateway))
             if applies(requests[namespace], version):
                 result.pods[address] = gateway

@@ -27,7 +27,7 @@ COMPACT_AT = 1000
 MAX_STICKY_NAMES = 1000
 """Pod names whose address is reserved for the next pod of that name while others are free."""
 GATEWAY_SOURCE = AttachmentKey("moorings-gateway", "lo")
-"""The journal has the addresses of `gateway_address` as an attachment, so that an earlier release gives them to no pod either"""
+"""The journal has the addresses of `gateway_address` as an attachment, so that no pod gets them"""
 
 
 class Ipam:
@@ -347,7 +347,7 @@ def slot_of(cidr: str, asked: str) -> int:
 
 
 def entry_of(attachment: Attachment) -> Entry:
-    """Return the journal entry of an attachment. The network's name is a separate field, which older versions ignore."""
+    """Return the journal entry of an attachment."""
     fields = asdict(attachment)
     return {"network": fields.pop("network"), "add": fields}
 

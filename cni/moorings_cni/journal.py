@@ -29,7 +29,7 @@ class Journal:
     def load(self) -> list[Entry]:
         """Return the entries, oldest first. A line that does not parse ends them: it was being written in a crash."""
         text, copied = _read(self.path), _read(self._copy)
-        if len(copied) > len(text) and copied.startswith(text):  # any other copy is stale, as after an earlier release has run
+        if len(copied) > len(text) and copied.startswith(text):  # any other copy is stale
             log.warning("the address journal has lost its end, restoring it", file=str(self.path))
             text = copied
         entries: list[Entry] = []

@@ -189,7 +189,6 @@ add rule inet TABLE arriving TUNNEL fib daddr type local notrack
 """Policies trust the source inside the tunnel, so only nodes may send to it, and nothing else may get a node's address by masquerade.
 
 On output, a packet with a foreign source is one that IPVS sends on.
-These rules are in the same table as the others so that an older release removes them: it would not keep the sets of nodes up to date.
 """
 KUBE_PROXY_MARK = 0x4000
 """What kube-proxy is about to masquerade. Source: KubeProxyConfiguration, masqueradeBit"""
@@ -201,14 +200,14 @@ RELAYED = (
     f"ct status dnat {NOT_FROM_POD}",
     f"{BY_IPVS} {NOT_FROM_POD}",
     f"ct status dnat {FROM_POD} meta mark & {SNAT_MARK} != 0 meta mark set meta mark ^ {SNAT_MARK}",
-    # The next two compare more bits, because the ipvs proxy of an earlier release leaves a hash in them.
+    # The next two tell the marks of the ipvs proxy from those of kube-proxy.
     f"{FROM_POD} meta mark == {IPVS_MARK | SNAT_MARK} meta mark set {IPVS_MARK}",
     f"ct status dnat {FROM_POD} meta mark & {IPVS_MARK | KUBE_PROXY_MARK} == {KUBE_PROXY_MARK} meta mark set meta mark ^ {KUBE_PROXY_MARK}",
 )
 RELAY_RULE = "".join(f"{{ip}} daddr {{pods}} {match} snat {{ip}} to {{node}} fully-random\n" for match in RELAYED)
 """Gives the node's address to Service traffic that it relays to another node's pod, before a proxy would masquerade it.
 
-kube-proxy and the proxies up to 0.3.0 also masquerade some connections of the node's own pods, and mark those.
+kube-proxy also masquerades some connections of the node's own pods, and marks those.
 The kernel drops a masqueraded connection when its outgoing interface changes, as it does in a swap. It keeps one with plain SNAT.
 Source: Linux net/netfilter/nf_nat_core.c, nf_nat_inet_fn (oif_changed).
 """

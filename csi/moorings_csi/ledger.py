@@ -45,10 +45,6 @@ class Ledger:
         self.admission = threading.RLock()
         self.manager = pool if isinstance(pool, VolumeManager) else None
 
-    def allow_encryption(self) -> None:
-        """Keep earlier releases from opening the pool: they would hand ciphertext to pods."""
-        release.raise_directory_format("csi", self._root / "meta")
-
     @contextmanager
     def changing(self) -> Iterator[None]:
         """Lock a pool that several drivers share against concurrent changes; a driver that is alone on a pool needs no lock.

@@ -103,7 +103,7 @@ class FormatRecord:
 
 @dataclass(frozen=True, slots=True)
 class VolumeClaim:
-    """The fields of a volume's `ClaimRecord`. Earlier releases would drop them from a VolumeRecord when they rewrite it."""
+    """The fields of a volume's `ClaimRecord`. They have a file of their own, which any driver of the pool may write."""
 
     id: str
     claim: Mapping[str, str]

@@ -92,8 +92,6 @@ class Volumes:
         draft = replace(draft, parameters=dict(request.parameters or {}), encryption=request.encryption, location=location)
         draft = replace(draft, source_location=source.location if source else "", created=time.time())
         with self._ledger.admission:
-            if draft.encryption:
-                self._ledger.allow_encryption()
             if not thin:
                 self._ledger.admit(size)
             record = self._ledger.volumes.put(draft)

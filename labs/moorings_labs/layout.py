@@ -4,6 +4,7 @@ import hashlib
 import json
 import os
 from collections.abc import Collection, Iterator
+from contextlib import suppress
 from dataclasses import asdict, dataclass
 from ipaddress import IPv4Address, IPv4Network, IPv6Address
 from pathlib import Path
@@ -87,10 +88,10 @@ class Layout:
         """The cluster file that the lab was made from."""
         return self.root / "cluster.yaml"
 
-    @property
-    def former_cluster_file(self) -> Path:
-        """The one before it, while the lab is brought from that to the new one."""
-        return self.root / "cluster.before.yaml"
+    def migrate_cluster_file(self) -> None:
+        """Make `cluster_file` the last file that was applied. An interrupted `up` of 0.2.0 leaves that under another name."""
+        with suppress(FileNotFoundError):
+            (self.root / "cluster.before.yaml").replace(self.cluster_file)
 
     @property
     def switch(self) -> str:
@@ -194,9 +195,8 @@ class State:
         return [layout.switch, *map(layout.namespace, (*self.devices, *dict(self.nodes)))]
 
     def save(self, layout: Layout) -> None:
-        """Make the intent durable. A lab keeps format 1 until it has had a daemon, which an earlier release's `down` would not end."""
-        version = 1 if self.number <= SUBNETS and not (layout.node_root(DAEMON) / "logs").exists() else release.FORMATS["lab"]
-        atomic_files.write(layout.root / "state.json", json.dumps(asdict(self) | {"format": version}).encode())
+        """Make the intent durable."""
+        atomic_files.write(layout.root / "state.json", json.dumps(asdict(self) | {"format": release.FORMATS["lab"]}).encode())
 
 
 def load(name: str) -> State | None:

@@ -20,7 +20,7 @@ T = TypeVar("T")
 
 
 def removals(context: CleanupContext) -> list[Removal]:
-    """A `ports.cleanup.Cleanup`. The agent leaves a marker for each backend; agents of earlier releases left none."""
+    """A `ports.cleanup.Cleanup`. The agent leaves a marker for each backend, but nftables is looked for even without one."""
     markers = context.root / "proxies"
     names = [name for name in sorted(backends.installed("proxy")) if name == "nftables" or (markers / name).exists()]
     steps: list[Removal] = []

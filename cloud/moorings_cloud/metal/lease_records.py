@@ -1,7 +1,6 @@
 """Which node answers for a Service, written down as a Lease in kube-system for people and programs to read.
 
-It is a record: nodes agree by heartbeats, and nobody renews it. Agents of an earlier release did renew it every second, and know nothing of
-heartbeats: as long as one of them does, the address is left to it.
+It is a record: nodes agree by heartbeats, and nobody renews it.
 
 Two nodes can take an address at once, and the loser may write last. Only the loser is sure to learn of that, and it may not write another
 node's name: so it releases the Lease, and a holder takes it. A holder does not correct a Lease that names another node, because during a
@@ -25,30 +24,27 @@ from moorings_core.ports.objects import Key, Object, annotations_of, name_of, sp
 from .lease_cleaner import NAMESPACE, PREFIX, SERVICE, lease_name
 
 log = get_logger(__name__)
-RENEWED_SECONDS = 3
-"""leaseDurationSeconds of agents that renew: the Lease is theirs for that long"""
 RECORD_SECONDS = 10 * 365 * 86400
 """leaseDurationSeconds of a record: it holds until another node writes it"""
 AT_ONCE = 4
 
 
 class LeaseRecords:
-    """Writes the Leases of the Services that this node answers for, and watches for agents that renew theirs."""
+    """Writes the Leases of the Services that this node answers for."""
 
     def __init__(
         self,
         client: Client,
         node: str,
         held: Callable[[Key], Object | None],
-        renewed: Callable[[Key], None],
         claimed: Callable[[Key], Object | None] = lambda service: None,
     ) -> None:
-        """held: returns a Service if this node answers for it; renewed: called with a Service whose Lease another agent renews.
+        """held: returns a Service if this node answers for it.
 
         claimed: returns a Service if another node's heartbeats say that it answers for it.
         """
         self._claimed = claimed
-        self._client, self._node, self._held, self._renewed = client, node, held, renewed
+        self._client, self._node, self._held = client, node, held
         self.leases = Informer(client, LEASES, NAMESPACE)
         self._worker = KeyedWorker[Key]("load balancer leases", self._write, at_once=AT_ONCE)
         self.leases.on_change(self._changed)
@@ -74,14 +70,11 @@ class LeaseRecords:
         if new is None or not name_of(new).startswith(PREFIX):
             return
         spec = spec_of(new)
-        is_renewed = old is None or spec_of(old).get("renewTime") != spec.get("renewTime")
         holder, seconds = spec.get("holderIdentity"), spec.get("leaseDurationSeconds")
         if holder == self._node:
             self.left(_service_of(new))
         elif not holder and seconds == RECORD_SECONDS:
             self._worker.add(_service_of(new))
-        elif holder and is_renewed and seconds == RENEWED_SECONDS:
-            self._renewed(_service_of(new))
 
     async def _write(self, key: Key) -> None:
         """Raises ApiError."""

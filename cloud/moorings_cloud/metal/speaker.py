@@ -26,7 +26,7 @@ from .egress import EgressAddresses, EgressSettings
 from .eligibility import Nodes, addresses_of, slim
 from .layer2 import Layer2
 from .lease_cleaner import lease_name
-from .lease_records import RENEWED_SECONDS, LeaseRecords
+from .lease_records import LeaseRecords
 from .links import BY_SUBNET, Links
 
 if TYPE_CHECKING:
@@ -62,7 +62,7 @@ class Speaker:
         self._nodes = Nodes()
         self._at: dict[str, dict[Key, None]] = {}
         """The Services at each address: those that share one are announced together, from where the oldest may be"""
-        self._leases = LeaseRecords(context.client, context.name, self._held, self._renewed_elsewhere, self._claimed)
+        self._leases = LeaseRecords(context.client, context.name, self._held, self._claimed)
         self._layer2 = Layer2(context.name, context.addresses, self._took, self._neighbours, netns, self._predecessor, left=self._left)
         self._links = Links(self._layer2, context.name, context.addresses, self._took, netns, self._left)
         egress = egress or EgressSettings()
@@ -274,12 +274,6 @@ class Speaker:
     def _claimed(self, key: Key) -> Object | None:
         service = self._services.get(key.name, key.namespace)
         return service if service is not None and any(map(self._links.is_claimed, _announced(service))) else None
-
-    def _renewed_elsewhere(self, key: Key) -> None:
-        """Leave the addresses of a Service to an agent of an earlier release."""
-        service = self._services.get(key.name, key.namespace)
-        for address in _announced(service) if service is not None else ():
-            self._layer2.stand_back(address, RENEWED_SECONDS)
 
 
 def _widest(on_links: Mapping[str, Reach], by_bgp: Iterable[str]) -> dict[str, Reach]:

@@ -12,7 +12,7 @@ PeerKind = Literal["pod", "node", "gateway", "outside"]
 
 
 class NamedFlow(Flow):
-    """A flow with the fields that agents before 0.4.0 don't send."""
+    """A flow with what is known about its peer."""
 
     peerKind: NotRequired[PeerKind]
     peerNode: NotRequired[str]

@@ -3,9 +3,6 @@
 A flush skips a table with the flag `owner`, and the kernel deletes such a table when its socket closes (Linux 5.12; nf_tables_api.c,
 nft_flush and nft_rcv_nl_event). So the policies stay in an ordinary table, which outlives the agent, and an owned one drops the
 packets that they should have judged but have not.
-
-One table with the flags `owner,persist` would do both from Linux 6.9 on. But the kernel refuses a plain `add table` for it
-(nf_tables_updtable), so after a downgrade no earlier agent could enforce a policy or start a pod.
 """
 
 import struct

@@ -18,10 +18,8 @@ from .counters import Counters, PolicyCounter, counters_of
 from .element_store import ElementStore
 from .gateway_elements import GatewayElements, location_elements
 from .model import Pod, Policy
-from .peer_classes import NAMES as NAMES  # for importers of earlier releases
 from .peer_classes import PeerClasses
-from .pod_index import LocalPod as LocalPod
-from .pod_index import PodIndex
+from .pod_index import LocalPod, PodIndex
 from .set_elements import CLOSED, SIDES, Class, Entries, Suffix, entries, peer_terms, suffixes
 from .size_limits import MAX_ELEMENTS, RANGE_COST, TooLarge, within_limits
 

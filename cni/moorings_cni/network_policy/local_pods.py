@@ -3,7 +3,8 @@
 from moorings_core.ports.network import Attachment, AttachmentKey
 from moorings_core.ports.objects import Key
 
-from .incremental_compiler import Compiler, LocalPod
+from .incremental_compiler import Compiler
+from .pod_index import LocalPod
 
 
 def pod_key(attachment: Attachment) -> Key | None:

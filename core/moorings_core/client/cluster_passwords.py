@@ -10,7 +10,7 @@ from .resources import SECRETS
 
 
 async def read_passwords(client: Client) -> dict[str, str]:
-    """Return the passwords by name; a server of an earlier release has them in the file itself. Raises ApiError."""
+    """Return the passwords by name, or none without the right to read them. Raises ApiError."""
     try:
         secret = await client.get(SECRETS, cluster_map.NAME, cluster_map.NAMESPACE)
     except (NotFound, Forbidden):

@@ -5,18 +5,17 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 
-from moorings_core.base import release
 from moorings_core.base.monitoring.health_topics import Topic, topic_of
 from moorings_core.base.pki.trust_bundle import RETIRE, TRUST, TrustBundle
 from moorings_core.base.pki.validity import WARNING
 from moorings_core.client.problem_reports import node_problems
 from moorings_core.config import cloud_choice, cluster_map, value_checks
+from moorings_core.kubernetes.api import version_skew
 from moorings_core.kubernetes.api.identity_lease import address_of, is_live, live_servers, status_of
 from moorings_core.ports import objects
 from moorings_core.ports.cloud import PENDING_REASON, ready_condition
 from moorings_core.ports.cluster import BackupsConfig
 from moorings_core.ports.findings import Finding
-from moorings_core.ports.node import FOLLOWS_SWAPS
 from moorings_core.ports.objects import Object, annotations_of, condition_of, key_of, name_of
 
 AGENT_LOG = "journalctl -u moorings-agent, on {}"
@@ -31,16 +30,10 @@ def some(names: Collection[str]) -> str:
     return ", ".join(sorted(names)[:NAMED]) + f" and {len(names) - NAMED} more" * (len(names) > NAMED)
 
 
-def version_of(node: Object) -> str:
-    """Return the release of a node's agent, "" for a node of another kind. 0.3.0 is the first that declares FOLLOWS_SWAPS."""
-    status = objects.status_of(node)
-    _, ours, suffix = (status.get("nodeInfo") or {}).get("kubeletVersion", "").partition("+moorings")
-    if not ours:
-        return ""
-    version = str(suffix.removeprefix(".") or release.FIRST_VERSION)
-    if version == release.SECOND_VERSION and FOLLOWS_SWAPS in (status.get("declaredFeatures") or ()):
-        return release.THIRD_VERSION
-    return version
+def old_releases(leases: Sequence[Object], found: Sequence[Object]) -> Iterator[Finding]:
+    """Yield the servers and agents that run a release with which this one does not work."""
+    if names := version_skew.old_processes(leases, found):
+        yield Finding.failed("releases", version_skew.complaint(names), version_skew.ADVICE, topic=Topic.NODES)
 
 
 def servers(leases: Sequence[Object], now: datetime, expected: int = 0) -> Iterator[Finding]:
@@ -94,19 +87,14 @@ def nodes(found: Sequence[Object]) -> Iterator[Finding]:
             yield Finding.failed("nodes", f"{name} is cordoned", f"kubectl uncordon {name}", topic=Topic.CORDONS)
 
 
-def certificates(ends: Mapping[str, float], events: Sequence[Object], server: str, now: datetime) -> Iterator[Finding]:
-    """Yield the next end of the asked server's certificates, by file, and the CertificateExpiring events of all servers and nodes."""
+def certificates(ends: Mapping[str, float], server: str, now: datetime) -> Iterator[Finding]:
+    """Yield the next end of the asked server's certificates. ends: timestamps by file."""
     if ends:
         file = min(ends, key=lambda name: ends[name])
         end = datetime.fromtimestamp(ends[file], UTC)
         advice = "moorings ca rotate" if file == "ca.crt" else SERVER_LOG.format(server)
         text = f"the next to expire is {file}, on {end:%Y-%m-%d}"
         yield Finding.failed("certificates", text, advice) if end - now < WARNING else Finding("certificates", text)
-    latest = {(event["involvedObject"]["kind"], event["involvedObject"]["name"]): event["message"] for event in events}
-    for (kind, name), message in sorted(latest.items()):
-        yield Finding.failed(
-            "certificates", f"{name}: {message}", f"moorings token create --node {name}" if kind == "Node" else SERVER_LOG.format(name)
-        )
 
 
 def ca_rotation(config_map: Object) -> Iterator[Finding]:

@@ -5,24 +5,18 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from itertools import chain
 
-from moorings_core.base import release
 from moorings_core.base.time_slice import TimeSlice
 from moorings_core.client import resources
 from moorings_core.client.paging import pages_of
-from moorings_core.kubernetes.api.identity_lease import status_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object, Resource
 
-from .cluster_findings import version_of
 from .driver_findings import Waiting, waiting_objects
 
 SLICE_SECONDS = 0.001
 """Short, because reading the next page adds to it"""
-WARN_BY_EVENTS = frozenset((release.FIRST_VERSION, release.SECOND_VERSION, release.THIRD_VERSION))
-"""The releases that don't report an expiring certificate to `problems`"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +25,6 @@ class Snapshot:
 
     server_leases: Sequence[Object]
     nodes: Sequence[Object]
-    certificate_events: Sequence[Object]
     services: Sequence[Object]
     api_services: Sequence[Object]
     swaps: Sequence[Object]
@@ -50,15 +43,12 @@ class Snapshot:
     @classmethod
     async def read(cls, client: Client) -> Snapshot:
         """List them. Raises ApiError."""
-        server_leases = await _list(client, resources.LEASES, "kube-system", labels=resources.API_SERVER_LEASES)
-        nodes = await _list(client, resources.NODES)
         volumes = await _list(client, resources.PERSISTENT_VOLUMES)
         claims = await _list(client, resources.PERSISTENT_VOLUME_CLAIMS)
         waiting = await asyncio.to_thread(waiting_objects, claims, volumes)
         return cls(
-            server_leases=server_leases,
-            nodes=nodes,
-            certificate_events=await _certificate_events(client, server_leases, nodes),
+            server_leases=await _list(client, resources.LEASES, "kube-system", labels=resources.API_SERVER_LEASES),
+            nodes=await _list(client, resources.NODES),
             services=await _list(client, resources.SERVICES),
             api_services=await _list(client, resources.API_SERVICES),
             swaps=await _list(client, resources.BACKEND_SWAPS),
@@ -75,14 +65,6 @@ class Snapshot:
         )
 
 
-async def _certificate_events(client: Client, server_leases: Sequence[Object], nodes: Sequence[Object]) -> Sequence[Object]:
-    """Read only where necessary: Events are many, and outlast their cause."""
-    versions = chain((status_of(lease)["version"] for lease in server_leases), map(version_of, nodes))
-    if await asyncio.to_thread(WARN_BY_EVENTS.isdisjoint, versions):
-        return []
-    return (await client.list(resources.EVENTS, fields="reason=CertificateExpiring")).items
-
-
 async def _list(client: Client, resource: Resource, namespace: str = "", *, labels: str = "") -> list[Object]:
     """The server's own client never waits, so this has to let requests in."""
     await asyncio.sleep(0)
@@ -92,6 +74,6 @@ async def _list(client: Client, resource: Resource, namespace: str = "", *, labe
         async for obj in pages_of(client, resource, namespace, labels=labels):
             objects.append(obj)
             await time_slice.maybe_yield()
-    except NotFound:  # a server of an earlier release lacks some kinds
+    except NotFound:  # the kind's CRD is not installed
         return []
     return objects

@@ -1,7 +1,7 @@
 """What keeps nodes reachable while they use different transports: the pure decisions of each node.
 
-The swap controller orders the stages of a swap. These rules cover the nodes that it does not lead: agents of earlier releases, nodes
-that join or return, the standalone CNI, and all nodes after an edit of the cluster file.
+The swap controller orders the stages of a swap. These rules cover the nodes that it does not lead: nodes that join or return, and
+all nodes after an edit of the cluster file.
 
 Every node announces in its Node object what it accepts (`network-accepts`) and what it may be sending by (`network-sends`). Two rules
 keep them together, whatever the order of events and however old each node's view of the others is:

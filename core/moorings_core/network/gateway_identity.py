@@ -3,23 +3,19 @@
 from ipaddress import ip_network
 
 from moorings_core.base.addresses import parse_address
-from moorings_core.base.release import SECOND_VERSION
 from moorings_core.ports.gateway import RECOGNIZED, SOURCE_ADDRESSES
 from moorings_core.ports.network import ACCEPTS
-from moorings_core.ports.objects import Object, annotation_of, annotations_of, status_of
+from moorings_core.ports.objects import Object, annotation_of, annotations_of
 
 from . import peers
 
-EARLIER_AGENTS = ("+moorings", f"+moorings.{SECOND_VERSION}")
-"""How the kubeletVersion of releases up to 0.3.0 ends. Unlike an annotation, it does not outlast a downgrade"""
 MAX_ADDRESSES = 4
 """One of each family, and as many again while the node changes its ranges"""
 
 
 def recognizes_gateways(node: Object) -> bool:
-    """Whether a node's policies know gateways by their source addresses. Those of earlier releases and other plugins don't."""
-    info = status_of(node).get("nodeInfo") or {}
-    return annotations_of(node).keys() >= {ACCEPTS, RECOGNIZED} and not info.get("kubeletVersion", "").endswith(EARLIER_AGENTS)
+    """Whether a node's policies know gateways by their source addresses. Those of other plugins don't."""
+    return annotations_of(node).keys() >= {ACCEPTS, RECOGNIZED}
 
 
 def source_addresses(node: Object) -> tuple[str, ...]:

@@ -1,6 +1,6 @@
 """A network namespace that is wired like a pod, and exchanges UDP echoes and TCP handshakes with those of other nodes.
 
-Its packets are forwarded like a pod's. Agents up to 0.3.0 send and answer only ICMP echo, which the kernel answers here.
+Its packets are forwarded like a pod's. ICMP echo, which the kernel answers, stands in where UDP does not pass.
 Only descriptors keep the namespace alive, so a killed agent leaves nothing of it behind.
 Source: RFC 792 and RFC 4443 (echo); raw(7); ip(7), IP_MTU_DISCOVER; connect(2), EINPROGRESS.
 """

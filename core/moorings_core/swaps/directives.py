@@ -10,8 +10,8 @@ from dataclasses import asdict, dataclass, field
 from enum import StrEnum
 from typing import Any
 
-from moorings_core.ports.node import FOLLOWS_SWAPS
-from moorings_core.ports.objects import Object, status_of
+from moorings_core.kubernetes.api.version_skew import has_agent
+from moorings_core.ports.objects import Object
 
 from .choice import Choice
 
@@ -101,14 +101,6 @@ def report_of(node: Object, port: str) -> Report | None:
         return None
 
 
-def follows_directives(node: Object, port: str = "") -> bool:
-    """Whether a node's agent, or its standalone backend of a port, reports stages.
-
-    Every agent rewrites the declared features, so this also holds after a downgrade.
-    """
-    return FOLLOWS_SWAPS in (status_of(node).get("declaredFeatures") or ()) or runs_standalone(node, port)
-
-
 def standalone_annotation(port: str) -> str:
     """Return the key by which a backend under another kubelet tells that it follows a port's swaps."""
     return f"moorings.dev/standalone-{port}"
@@ -122,8 +114,3 @@ def runs_standalone(node: Object, port: str) -> bool:
 def runs_port(node: Object, port: str) -> bool:
     """Whether an agent or a standalone backend follows a port's swaps on a node."""
     return has_agent(node) or runs_standalone(node, port)
-
-
-def has_agent(node: Object) -> bool:
-    """Whether moorings' agent of any release runs a node, and not another kubelet."""
-    return "+moorings" in (status_of(node).get("nodeInfo") or {}).get("kubeletVersion", "")

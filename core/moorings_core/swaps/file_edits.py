@@ -1,4 +1,4 @@
-"""Turns an edit of the cloud or the store in the stored cluster file into a BackendSwap. Earlier releases' commands swap that way."""
+"""Turns an edit of the cloud or the store in the stored cluster file into a BackendSwap."""
 
 import asyncio
 

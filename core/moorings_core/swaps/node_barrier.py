@@ -7,7 +7,7 @@ from heapq import nsmallest
 from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.ports.objects import Object, condition_status, name_of
 
-from .directives import Directive, Report, Stage, follows_directives, report_of
+from .directives import Directive, Report, Stage, report_of
 
 MAX_NODE_STATES = 100
 """Nodes that a status lists; those that hold up the swap come first"""
@@ -18,9 +18,7 @@ ABSENT = "not Ready"
 class NodeBarrier:
     """Every node that takes part is in one of `done`, `errors`, `waiting` and `absent`."""
 
-    def __init__(
-        self, port: str, directive: Directive, takes_part: Callable[[Object], bool], earlier_release: Callable[[Object], Report | None]
-    ) -> None:
+    def __init__(self, port: str, directive: Directive, takes_part: Callable[[Object], bool]) -> None:
         self.done: dict[str, Report] = {}
         self.errors: dict[str, str] = {}
         self.waiting: set[str] = set()
@@ -28,7 +26,6 @@ class NodeBarrier:
         self._port = port
         self._directive = directive
         self._takes_part = takes_part
-        self._earlier_release = earlier_release
 
     def note(self, old: Object | None, new: Object | None) -> None:
         """Take in a change of a Node."""
@@ -41,8 +38,6 @@ class NodeBarrier:
             return
         report = report_of(new, self._port)
         if report is None or report.id != self._directive.id:
-            report = self._earlier_release(new) if is_ready(new) and not follows_directives(new, self._port) else None
-        if report is None:
             (self.waiting if is_ready(new) else self.absent).add(name)
         elif report.error and self._directive.stage in (Stage.RETIRE, Stage.DISCARD) and _is_unreachable(new):
             self.absent.add(name)  # it can't take its error back, and cleans up when it starts

@@ -20,6 +20,7 @@ from moorings_core.config.cluster_file import parse
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.config.validation import added_errors
 from moorings_core.config.yaml_reader import parse_document
+from moorings_core.kubernetes.api import version_skew
 from moorings_core.kubernetes.api.config_passwords import write_passwords
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound, first_cause, reason_of
 from moorings_core.ports.simulation import REAL_NODES
@@ -87,6 +88,7 @@ class SwapLeader:
         }[phase]
 
     async def _check(self, run: SwapRun) -> None:
+        await version_skew.require_supported(self._client)
         expected = await forecast(self._client, run.spec, run.source, run.target)
         run.losses.clear()  # the step may be repeated
         await run.give_up(*expected.losses)

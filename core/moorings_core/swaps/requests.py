@@ -34,7 +34,7 @@ async def create_swap(client: Client, spec: Spec) -> Object:
     try:
         swaps = (await client.list(BACKEND_SWAPS)).items
     except NotFound:
-        raise SwapRefused("the server has no BackendSwaps: upgrade it, or use the `moorings` command of its release") from None
+        raise SwapRefused("the cluster has no BackendSwaps: it needs moorings' server, or the chart") from None
     if running := equal_swap(swaps, spec):
         return running
     name = f"{spec['port']}-{secrets.token_hex(4)}"

@@ -12,8 +12,8 @@ from typing import Any
 from moorings_core.base.limits import MAX_LOSS_OBJECTS
 from moorings_core.client.informer import Informer
 from moorings_core.config import load_text
-from moorings_core.config.passwords import extract_passwords
 from moorings_core.kubernetes.api.config_passwords import write_passwords
+from moorings_core.kubernetes.api.version_skew import has_agent
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.losses import Loss
 from moorings_core.ports.objects import Object
@@ -21,7 +21,7 @@ from moorings_core.ports.objects import Object
 from . import stored_file
 from .backend_swap import Options, SwapFailed, section_of, waivers_of
 from .choice import Choice
-from .directives import Directive, Report, Stage, annotation, encode, has_agent
+from .directives import Directive, Report, Stage, annotation, encode
 from .node_barrier import NodeBarrier, some
 from .record import SwapRecord, time_in
 
@@ -95,9 +95,7 @@ class SwapRun:
             present = section.read(text)
             if section.split_passwords(present)[0].to_json() not in [self.state.get("stored"), *(side.to_json() for side, _ in sides)]:
                 raise SwapFailed(f"{section} was edited in the stored cluster file during the swap; that edit is kept")
-            # The file keeps passwords only while there are agents that read them nowhere else.
-            wanted = choice if extract_passwords(text)[1] else shown
-            return text if present == wanted else section.write(text, wanted)
+            return text if present == shown else section.write(text, shown)
 
         edit(await stored_file.read_file(self.client))
         if passwords:
@@ -106,20 +104,14 @@ class SwapRun:
         await stored_file.remove_passwords(self.client, {key for _, keys in sides for key in keys} - passwords.keys())
 
     async def on_nodes(
-        self,
-        stage: Stage,
-        *,
-        detail: Mapping[str, Any] | None = None,
-        takes_part: Callable[[Object], bool] = has_agent,
-        earlier_release: Callable[[Object], Report | None] = lambda node: Report(),
+        self, stage: Stage, *, detail: Mapping[str, Any] | None = None, takes_part: Callable[[Object], bool] = has_agent
     ) -> Mapping[str, Report]:
         """Have all Ready nodes do a stage, and return their reports. Raises SwapFailed with their errors.
 
         A stage may be repeated with another `detail`. SWITCH and REVERT also change the cluster file. From RETIRE and REVERT on
         there is no way back, so a node's error counts as not done yet; in REVERT, where it may concern the target, as done.
-        earlier_release: the report of a node that knows no directives, from what else it shows; None while it is not done.
         """
-        barrier = NodeBarrier(self.section.port, await self.direct(stage, detail), takes_part, earlier_release)
+        barrier = NodeBarrier(self.section.port, await self.direct(stage, detail), takes_part)
         for node in self.nodes.items.values():
             barrier.note(None, node)
         self._barrier = barrier

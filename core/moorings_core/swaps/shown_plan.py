@@ -24,7 +24,7 @@ class ShownPlan:
 
     @classmethod
     def of(cls, spec: Spec) -> Self | None:
-        """Return a swap's plan. One that was written by hand, or by an earlier release, has none. Raises SwapFailed."""
+        """Return a swap's plan. One that was written by hand has none. Raises SwapFailed."""
         plan = spec.get("plan")
         if plan is None:
             return None

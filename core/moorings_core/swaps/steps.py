@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Mapping
-from functools import partial
 from typing import Any
 
+from moorings_core.kubernetes.api.version_skew import has_agent
 from moorings_core.ports.objects import Object
 
 from . import health
 from .backend_swap import SwapFailed
 from .choice import Choice
-from .directives import Report, Stage, has_agent
+from .directives import Report, Stage
 from .run import NO_READY_NODE, SwapRun
 
 CLEANUP_SECONDS = 120.0
@@ -75,16 +75,9 @@ class Steps:
         """Whether the swap concerns a node."""
         return has_agent(node)
 
-    def earlier_release(self, run: SwapRun, stage: Stage, node: Object) -> Report | None:
-        """Return the report of a node that follows only the cluster file; None while it is not done."""
-        if stage in (Stage.REVERT, Stage.DISCARD):
-            return Report()
-        return Report(error=f"its agent is of an earlier release, which can't swap {run.section}: upgrade it first")
-
     async def on_nodes(self, run: SwapRun, stage: Stage, detail: Mapping[str, Any] | None = None) -> Mapping[str, Report]:
         """Have this port's nodes do a stage. Raises SwapFailed."""
-        earlier_release = partial(self.earlier_release, run, stage)
-        reports = await run.on_nodes(stage, detail=detail, takes_part=self.takes_part, earlier_release=earlier_release)
+        reports = await run.on_nodes(stage, detail=detail, takes_part=self.takes_part)
         if stage is Stage.CHECK and self.needs_node and not reports:
             raise SwapFailed(NO_READY_NODE)
         return reports

@@ -15,6 +15,7 @@ from moorings_core.client.paging import all_of
 from moorings_core.client.resources import BACKEND_SWAPS, NODES
 from moorings_core.config.diff import Change, changed_fields
 from moorings_core.config.parameters import SECTIONS, default_of
+from moorings_core.kubernetes.api import version_skew
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Forbidden
 from moorings_core.ports.losses import Loss, Waiver
@@ -72,6 +73,9 @@ async def plan_next_swap(client: Client, spec: Spec, *, may_wait: bool = True, i
 async def plan_swap(client: Client, spec: Spec, stored_text: str, *, checked: bool) -> SwapStep:
     """Return a swap's step. checked: the cluster makes a dry run, which is deleted afterwards. Raises SwapTimeout, ApiError."""
     section = section_of(spec)
+    if refusal := await version_skew.refusal(client):
+        stored = section.read(stored_text)
+        return replace(_outline(spec, stored_text, stored, target_of(spec, stored)), refusals=[refusal])
     status = await _dry_run(client, spec) if checked else Status()
     source = _source(section, stored_text, status)
     target = target_of(spec, source)
@@ -79,7 +83,7 @@ async def plan_swap(client: Client, spec: Spec, stored_text: str, *, checked: bo
     step = replace(step, losses=[Loss.from_json(loss) for loss in status.get("losses", ())], notes=[*step.notes, *status.get("notes", ())])
     knows_losses = True
     try:
-        if "losses" not in status:  # also a server of an earlier release has none
+        if "losses" not in status:
             expected = await forecast(client, spec, source, target)
             step = replace(step, losses=expected.losses, refusals=expected.refusals, notes=[*step.notes, *expected.notes])
     except Forbidden as error:

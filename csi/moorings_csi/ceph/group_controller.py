@@ -10,7 +10,6 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from uuid import uuid4
 
-from moorings_core.base.component_helpers.snapshot_classes import support_annotation
 from moorings_core.base.log import get_logger
 from moorings_core.base.polling import Attempts
 from moorings_core.base.protos import csi_pb2 as csi
@@ -18,7 +17,6 @@ from moorings_core.base.threads import in_thread
 from moorings_core.client.resources import CSI_NODES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import annotation_of
 from moorings_csi.errors import InvalidRequest, NameTaken, NoSuchSnapshot, StorageError
 from moorings_csi.messages import require
 from moorings_csi.volume_locks import VolumeLocks
@@ -75,9 +73,7 @@ class Freeze:
     async def _order(self, node: str, step: Step, patience: float) -> str:
         order = Order(self._attempt, step, self._images[node], self._seconds)
         try:
-            csi_node = await self._client.patch(CSI_NODES, node, "", order.as_patch(self._driver))
-            if not annotation_of(csi_node, support_annotation(self._driver)):
-                return "its agent is too old to freeze volumes: upgrade it"
+            await self._client.patch(CSI_NODES, node, "", order.as_patch(self._driver))
             async for _ in Attempts(patience, POLL_SECONDS):
                 reply = Reply.read(await self._client.get(CSI_NODES, node), self._driver)
                 if reply is not None and reply.answers(order):

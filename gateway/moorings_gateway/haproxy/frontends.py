@@ -15,7 +15,6 @@ from .native_rules import CLIENT, UNUSUAL_PATH, frontend_rules
 from .route_metrics import COUNT
 
 HTTP = """\
-  bind unix@{jail}/{port}next accept-proxy
   bind unix@{jail.name}/{id} accept-proxy
   acl by_path var(txn.entry) -m beg @
   acl by_expression var(txn.entry) -m beg ~
@@ -51,7 +50,7 @@ backend auth{id} from ruled
 """txn.entry gets the values of maps.py's maps, and ends as SLOT|ROUTE unless `native_rules` let the request pass.
 
 A replaced process answers one more request on an idle HTTP/1 connection. It gets no changes, so it passes that to its successor.
-That socket is named after the frontend, whose port may change; processes that earlier releases started use the other one.
+That socket is named after the frontend, whose port may change.
 """
 SAME_NAME = " { ssl_fc_sni,lower,strcmp(txn.host) eq 0 }"
 """Otherwise the request may be for another listener than the connection"""
@@ -113,7 +112,7 @@ def _http(frontend: Frontend, jail: Path, clients: ClientPolicy, *, secure: bool
     has_names = secure and any(each["hostname"] for each in frontend["listeners"])
     same_name = SAME_NAME * has_names
     scheme = "https" if secure else "http"
-    about = {"id": frontend_id(frontend["name"]), "port": frontend["nodePort"], "scheme": scheme}
+    about = {"id": frontend_id(frontend["name"]), "scheme": scheme}
     rules = clients.request_rules(frontend, scheme)
     native = frontend_rules(scheme, has_trusted_proxies=bool(clients.trusted_proxies))
     return HTTP.format(**about, jail=jail, clients=rules, same_name=same_name, native=native, unusual_path=UNUSUAL_PATH, count=COUNT)

@@ -185,8 +185,5 @@ def _claim(holds: bool, otherwise: str) -> None:
         raise NotShown(otherwise)
 
 
-LABS = place("topologies").parent
-"""The directory with topologies/ and examples/, for scripts of release 94d2a0b"""
-
 if __name__ == "__main__":
     main()

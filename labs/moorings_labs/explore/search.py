@@ -21,7 +21,7 @@ from .results import Finding, Report, Settings
 from .runs import Run
 from .stage import Stage
 from .steps import Round
-from .trial import JUDGES, LATER_KINDS, Trial, judges_of, load_checks, require_known
+from .trial import JUDGES, Trial, judges_of, load_checks, require_known
 from .verdicts import BadSearch, Unwell, Violation
 
 MAX_DURATIONS = 20
@@ -32,7 +32,7 @@ ROUNDS_PER_RUN = 12
 def validate(settings: Settings) -> CheckFile:
     """Find the mistakes that need no lab. Raises MooringsError."""
     checks = load_checks(settings.checks)
-    if taken := checks.steps.keys() & set(catalog.names(CheckFile())) - LATER_KINDS - {"clock-node"}:
+    if taken := checks.steps.keys() & set(catalog.names(CheckFile())) - {"clock-node"}:
         raise BadSearch(f"{settings.checks}: {min(taken)} names built-in steps: give your function another name")
     restriction = settings.restriction
     require_known("step", [*restriction.only, *restriction.skip], catalog.names(checks))

@@ -44,8 +44,6 @@ RECOVERY_SECONDS = 60.0
 START_SECONDS = 120.0
 POLL_SECONDS = 0.4
 HEAL_SECONDS = 120
-LATER_KINDS = {"cpu", "bit-flip", "swap-ranges"}
-"""A check file for release 0.4.0 may have steps of its own with these names, which then take their place"""
 CPU_WEIGHT = 4
 """A starting server takes nearly all of its lab's share, so beside other work the pods would get none"""
 
@@ -262,7 +260,7 @@ def judges_of(checks: CheckFile) -> list[str]:
 def load_checks(path: Path | None) -> CheckFile:
     """Return a check file whose steps have names of their own. Raises BadSearch, UnreadableText."""
     checks = check_file.load(path)
-    if taken := checks.steps.keys() & {*kinds.KINDS, *OPERATIONS} - LATER_KINDS:
+    if taken := checks.steps.keys() & {*kinds.KINDS, *OPERATIONS}:
         raise BadSearch(f"{path}: {min(taken)} is a built-in step: give your function another name")
     return checks
 

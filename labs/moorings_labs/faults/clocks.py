@@ -100,11 +100,6 @@ def heal(lab: Lab, node: str) -> None:
     marker.unlink(missing_ok=True)  # last, so that an interrupted call is repeated
 
 
-def is_shifted(lab: Lab, node: str) -> bool:
-    """Whether a node's programs run with a wrong clock."""
-    return any(lab.plan(node).environment_file(program).exists() for program in _shifted(lab, node))
-
-
 def wait_until_serving(lab: Lab, node: str, timeout: float) -> None:
     """Wait until the programs that `heal` has restarted accept connections. Raises LabTimeout."""
     if not node_processes.pid_of(lab.layout, node) or cgroups.is_frozen(lab.layout.cgroup, node):

@@ -38,7 +38,7 @@ def delay(lab: Lab, kind: str, node: str, part: str, milliseconds: int) -> None:
     _trace(lab, kind, node, part, SYNCS, f"delay_enter={milliseconds}ms")
 
 
-def heal(lab: Lab, kind: str, node: str, part: str = "") -> None:
+def heal(lab: Lab, kind: str, node: str, part: str) -> None:
     """End the tracers of one kind of a node, or of a part of it."""
     members = [program_of(lab.layout, node, _programs(lab, node, part)[0])] if part else node_processes.members(lab.layout, node)
     ours = {tracer for tracer in {_tracer(Path(f"/proc/{pid}")) for pid in members} if _title(tracer) == TITLE.format(kind)}

@@ -10,7 +10,7 @@ from moorings_labs.lifecycle import lab_lifecycle
 from moorings_labs.lifecycle.locks import faults_locked
 from moorings_labs.node import node_processes
 
-from . import clocks, cloud, injection, records, targets, unrecorded
+from . import cloud, injection, records, targets
 from .records import FaultRecord
 
 
@@ -59,22 +59,16 @@ def heal(lab: Lab, nodes: Collection[str], kinds: Collection[str], timeout: floa
     is_whole_lab = set(nodes) == set(dict(lab.state.nodes))
     faults = injection.heal(lab, lambda fault: _is_of(fault, kinds) and (is_whole_lab or _names(fault, nodes)))
     started = []
-    restarted = []
     with faults_locked(lab.state.name):
         stopped = cloud.stopped_instances(lab)
         for node in (node for node in nodes if node not in stopped):
             held = {fault.kind for fault in records.active(lab) if node in (*fault.nodes, *(pod.node for pod in fault.pods))}
-            free = set(kinds or unrecorded.KINDS) - held
-            restarted += [node] * ("clock" in free and clocks.is_shifted(lab, node))
-            unrecorded.heal(lab, node, free)
-            if "kill" in free and "power-cut" not in held and not node_processes.pid_of(lab.layout, node):
+            if (not kinds or "kill" in kinds) and held.isdisjoint(("kill", "power-cut")) and not node_processes.pid_of(lab.layout, node):
                 asyncio.run(lab_lifecycle.power_on(lab, node, timeout))
                 started.append(node)
     injection.wait_until_healed(lab, faults, timeout)
     for node in started:
         asyncio.run(lab_lifecycle.wait_until_started(lab, node, timeout))
-    for node in restarted:
-        clocks.wait_until_serving(lab, node, timeout)
     _report_remaining(lab, nodes, kinds)
 
 

@@ -13,7 +13,7 @@ from dataclasses import replace
 from moorings_core.base.terminal.progress import say
 from moorings_core.ports.errors import MooringsError
 from moorings_labs.lab import Lab, LabError
-from moorings_labs.lifecycle import convergence
+from moorings_labs.lifecycle import convergence, running_release
 from moorings_labs.lifecycle.locks import faults_locked
 from moorings_labs.node import node_processes
 
@@ -29,6 +29,7 @@ ROUTING_SECONDS = 30.0
 
 def inject(lab: Lab, request: planning.Request) -> FaultRecord:
     """Return a fault once it is in effect; its duration begins then. Raises MooringsError, OSError."""
+    running_release.require_supported(lab)
     sweep(lab, timeout=0)
     fault = planning.plan(lab, request)
     kind = kinds.of(fault)

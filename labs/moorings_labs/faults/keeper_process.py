@@ -21,10 +21,8 @@ def ensure(layout: Layout) -> None:
 
     It has no cgroup: the links' relay, which it may start, would have no real-time budget there.
     """
-    if running := node_processes.pid_of(layout, FAULT_KEEPER):
-        if code_stamp.of_process(running):
-            return
-        node_processes.send(running)  # that of release 0.3.0 would ignore a fault's port
+    if node_processes.pid_of(layout, FAULT_KEEPER):
+        return
     logs = layout.node_root(FAULT_KEEPER) / "logs"
     logs.mkdir(parents=True, exist_ok=True)
     command = ["sh", "-c", GATE, "sh", sys.executable, "-P", "-m", f"{__package__}.keeper", str(layout.root.absolute()), layout.name]

@@ -14,7 +14,10 @@ from moorings_labs.node import node_processes
 from . import cloud, components, containers, kinds, narrowing, processes, quorums, targets
 from .keywords import OPTIONS_BY_KIND, Option, flag
 from .processes import FaultError
-from .records import POD_OPTIONS, FaultRecord, Options
+from .records import FaultRecord, Options
+
+POD_OPTIONS = ("replica", "share", "clients", "container", "volume", "drift", "offset")
+"""The options that only pods as a target can have"""
 
 
 @dataclass(frozen=True, slots=True)

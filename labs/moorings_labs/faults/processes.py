@@ -73,13 +73,6 @@ def freeze(lab: Lab, node: str, program: str) -> None:
         wait_until(lambda: cgroups.is_frozen(lab.layout.cgroup, node), f"{node} is not frozen")
 
 
-def thaw(lab: Lab, node: str) -> None:
-    """Resume a node and its programs."""
-    cgroups.thaw(lab.layout.cgroup, node)
-    for program in programs(lab, node):
-        send(node_processes.program_of(lab.layout, node, program), signal.SIGCONT)
-
-
 def state_file(lab: Lab, node: str, file: str) -> Path:
     """Return a file that is given relative to a node's directory. Raises FaultError."""
     root = lab.plan(node).root.resolve()

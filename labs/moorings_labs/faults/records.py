@@ -5,18 +5,13 @@ import re
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
-from typing import Literal
+from typing import Any, Literal
 
-from moorings_core.base import atomic_files
+from moorings_core.base import atomic_files, release
 from moorings_labs.lab import Lab, LabError
 
 MAX_ENDED = 1000
 """Records of ended faults that a lab keeps"""
-LATER_FIELDS = ("peer_ranges", "ports", "application_hits", "is_paused", "next_switch", "slot")
-LATER_OPTIONS = ("port", "every", "domain", "answer")
-"""Release 0.3.0 refuses a record with these, so a file has them among its notes"""
-POD_OPTIONS = ("replica", "share", "clients", "container", "volume", "drift", "offset")
-"""Release 0.4.0 refuses these among the later options, so they have a note of their own"""
 TargetType = Literal["node", "router", "switch", "rack", "link", "pods", "cloud"]
 Phase = Literal["injecting", "active", "healing", "ended"]
 
@@ -160,9 +155,10 @@ def next_id(lab: Lab) -> str:
 
 
 def save(lab: Lab, fault: FaultRecord) -> FaultRecord:
-    """Write a record and return it. Call it with the faults' lock."""
+    """Write a record and return it. Call it with the faults' lock. Raises UnknownFormat."""
+    release.require_directory_format("faults", lab.layout.root / "faults")
     file = _file(lab, "ended" if fault.phase == "ended" else "active", fault.id)
-    atomic_files.write(file, _encode(fault))
+    atomic_files.write(file, json.dumps(asdict(fault)).encode())
     if fault.phase == "ended":
         _file(lab, "active", fault.id).unlink(missing_ok=True)
         for old_file in set(_files(lab, "ended")[:-MAX_ENDED]) - {file}:
@@ -183,23 +179,19 @@ def _number(file: Path) -> int:
     return int(file.stem[1:])
 
 
-def _encode(fault: FaultRecord) -> bytes:
-    fields = asdict(fault)
-    fields["notes"]["later_fields"] = {name: fields.pop(name) for name in LATER_FIELDS}
-    fields["notes"]["later_options"] = {name: fields["options"].pop(name) for name in LATER_OPTIONS}
-    pod_options = {name: fields["options"].pop(name) for name in POD_OPTIONS}
-    if any(pod_options.values()):
-        fields["notes"]["pod_options"] = pod_options
-    return json.dumps(fields).encode()
+def _migrated(fields: dict[str, Any]) -> dict[str, Any]:
+    """Return a record in the present format. Format 1 has some fields and options among its notes."""
+    notes = fields["notes"]
+    options = fields["options"] | notes.pop("later_options", {}) | notes.pop("pod_options", {})
+    later_fields: dict[str, Any] = notes.pop("later_fields", {})
+    return fields | later_fields | {"options": options}
 
 
 def _read(files: Iterable[Path]) -> list[FaultRecord]:
     faults = []
     for file in files:
         try:
-            fields = json.loads(file.read_bytes())
-            fields |= fields["notes"].pop("later_fields", {})
-            fields["options"] |= fields["notes"].pop("later_options", {}) | fields["notes"].pop("pod_options", {})
+            fields = _migrated(json.loads(file.read_bytes()))
             fields |= {name: tuple(value) for name, value in fields.items() if isinstance(value, list)}
             for name in ("pods", "peer_pods"):
                 fields[name] = tuple(Pod(**pod | {"addresses": tuple(pod["addresses"])}) for pod in fields[name])

@@ -50,10 +50,9 @@ def cut(lab: Lab, node: str, component: str) -> None:
     wait_until(lambda: not any(_has_clients(lab, node, path) for path in paths), f"{component} of {node} still has clients")
 
 
-def heal(lab: Lab, node: str, component: str = "") -> None:
-    """Put the sockets of a component or of all back, unless a restarted agent has made new ones."""
-    names = [component] if component else components.SOCKETS
-    for path in (path for name in names for path in components.sockets(lab, node, name)):
+def heal(lab: Lab, node: str, component: str) -> None:
+    """Put the sockets of a component back, unless a restarted agent has made new ones."""
+    for path in components.sockets(lab, node, component):
         if _aside(path).exists() and not path.is_socket():
             _aside(path).replace(path)
         _aside(path).unlink(missing_ok=True)

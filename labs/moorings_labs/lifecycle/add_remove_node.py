@@ -33,7 +33,7 @@ from moorings_labs.networking import network
 from moorings_labs.node import node_overrides, node_processes
 from moorings_labs.topology.derivation import position
 
-from . import certificates, convergence, lab_lifecycle, removal
+from . import certificates, convergence, lab_lifecycle, removal, running_release
 from .locks import locked
 
 
@@ -58,6 +58,7 @@ async def add(name: str, node: LabNode, timeout: float) -> None:
     with locked(name):
         lab = find_lab(name)
         need_server(lab)
+        await asyncio.to_thread(running_release.require_supported, lab)
         node = replace(node, name=check_node(node.name or next_name([n.name for n in lab.config.lab.nodes])))
         if any(other.name == node.name for other in lab.config.lab.nodes):
             raise NodeExists(f"lab {name} already has a node {node.name}; `moorings node start {name}/{node.name}` powers it on")
@@ -115,6 +116,7 @@ async def remove(
         if plan.is_server:
             raise LabError(f"{node} is the server of lab {name}: it can't be removed; `moorings down {name}` deletes the whole lab")
         need_server(lab)
+        await asyncio.to_thread(running_release.require_supported, lab)
         removal.require_no_mounts([plan.root.resolve(), lab.layout.node_run(node)], [Disk(lab.layout, node)])
         client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
         try:

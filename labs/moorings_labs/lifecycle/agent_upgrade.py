@@ -13,8 +13,8 @@ from moorings_core.client import problem_reports
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import LEASES, NODES
 from moorings_core.config.cidr_checks import AGENT_PORT
-from moorings_core.health.cluster_findings import version_of
 from moorings_core.kernel.namespaces import call_in
+from moorings_core.kubernetes.api.version_skew import agent_version
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object, name_of
 from moorings_labs.lab import Lab, LabTimeout
@@ -124,7 +124,7 @@ def _is_answering(lab: Lab, node: str) -> bool:
 
 def _complaint(node: Object, baseline: Sequence[Object]) -> str:
     """Return in what way a Node is worse than those of the baseline, "" if it is not."""
-    if version_of(node) != release.VERSION:
+    if agent_version(node) != release.VERSION:
         return f"does not report the version {release.VERSION}"
     if not is_ready(node) and any(map(is_ready, baseline)):
         return "is not Ready"

@@ -50,7 +50,19 @@ from moorings_labs.node.node_files import NodePlan
 from moorings_labs.platform_record import Platform
 from moorings_labs.upstream import release
 
-from . import api_readiness, ceph_host, certificates, convergence, image_loading, lab_needs, name_validation, preflight, removal, routers
+from . import (
+    api_readiness,
+    ceph_host,
+    certificates,
+    convergence,
+    image_loading,
+    lab_needs,
+    name_validation,
+    preflight,
+    removal,
+    routers,
+    running_release,
+)
 from .exits import Exits
 from .lab_status import is_ready
 from .locks import faults_locked, locked, numbering
@@ -97,6 +109,9 @@ async def up(
     lab_needs.require(config)
     if state is None:
         _require_creatable(name, config, publish)
+    else:
+        await asyncio.to_thread(running_release.require_supported, find_lab(name))
+        layouts.find(name).migrate_cluster_file()
     programs = await _upstream_programs(name, text, config, platform)
     with locked(name):
         if begun is not None and layouts.load(name) is None:
@@ -186,8 +201,7 @@ async def _upgrade_running_nodes(lab: Lab, changed: Lab, running: Sequence[NodeP
 
 async def _complete_cluster(lab: Lab, name: str, text: str, starting: list[str], timeout: float) -> Lab:
     """Do the steps of `up` that need Ready nodes. Return the lab, read again if its cluster file has changed."""
-    is_new_file = with_pools(text, lab.layout) != lab.layout.cluster_file.read_text() or lab.layout.former_cluster_file.exists()
-    if is_new_file:
+    if with_pools(text, lab.layout) != lab.layout.cluster_file.read_text():
         await _change(lab, with_pools(text, lab.layout), timeout)
         lab = find_lab(name)
     if lab.config.lab.simulated and "controllers" in lab.config.server.run:
@@ -342,6 +356,7 @@ async def power_on(lab: Lab, node: str, timeout: float = 60) -> None:
 
 async def _power_on(lab: Lab, node: str, timeout: float) -> None:
     plan = lab.plan(node)
+    await asyncio.to_thread(running_release.require_supported, lab)
     await provide_disk(plan)
     await connect(lab, {node}, timeout)
     await egress.resume(lab, timeout)
@@ -378,7 +393,7 @@ async def ready(lab: Lab, wanted: set[str], timeout: float) -> None:
         async with patience.timeout(timeout):
             while missing:
                 reported = wanted & await _ready_nodes(client, boots, is_external=lab.config.network.backend in EXTERNAL_NAMES)
-                # The nodes of an earlier release keep their boot ID, and the API may still have their Ready of before.
+                # A node without a root of its own keeps its boot ID, and the API may still have its Ready of before.
                 serving |= {node for node in reported - serving if node_processes.is_listening(lab.layout, node, "agent", port)}
                 missing = wanted - (reported & serving)
                 exits.require_few(missing)

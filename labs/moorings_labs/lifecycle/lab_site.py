@@ -12,16 +12,13 @@ from functools import partial
 
 from moorings_core.base import atomic_files
 from moorings_core.base.terminal.plans import PlanStep
-from moorings_core.base.terminal.progress import say, step
+from moorings_core.base.terminal.progress import say
 from moorings_core.client import admin_client
 from moorings_core.client.resources import NODES
 from moorings_core.clusters.apply import change_plan
 from moorings_core.clusters.apply.change_plan import ApplyMethod, PlannedChange
-from moorings_core.clusters.apply.processes import Process
 from moorings_core.clusters.apply.site import Site, Step
-from moorings_core.clusters.restarts.settings import OF_SERVERS, settings_of, with_settings
 from moorings_core.config import load_text
-from moorings_core.config.cidr_checks import AGENT_PORT
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig, LabNode
 from moorings_core.ports.losses import Waiver
@@ -29,11 +26,10 @@ from moorings_core.ports.objects import labels_of, name_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.swaps.label_handover import LabelPatches, prepare_successors
 from moorings_labs import layout as layouts
-from moorings_labs import program_restart
 from moorings_labs.lab import Lab, find_lab
 from moorings_labs.layout import Layout
 from moorings_labs.networking import link_settings, network
-from moorings_labs.node import node_overrides, node_processes
+from moorings_labs.node import node_overrides
 
 from . import image_loading, manifests
 from .kept_swaps import with_swaps_kept
@@ -43,12 +39,7 @@ from .simulated_nodes import remove_simulated
 def planned_changes(layout: Layout, text: str) -> Sequence[PlannedChange]:
     """Return how a file differs from the last one that was applied to a lab, which need not run."""
     state = layouts.load(layout.name)
-    return change_plan.plan(load_text(_last_applied(layout)), load_text(text), layout.name, dict(state.nodes) if state else ())
-
-
-def _last_applied(layout: Layout) -> str:
-    former = layout.former_cluster_file  # left by an interrupted command of an earlier release
-    return (former if former.exists() else layout.cluster_file).read_text()
+    return change_plan.plan(load_text(layout.cluster_file.read_text()), load_text(text), layout.name, dict(state.nodes) if state else ())
 
 
 def _label_patches(changes: Sequence[PlannedChange]) -> LabelPatches:
@@ -68,7 +59,7 @@ class LabSite(Site):
     def __init__(self, lab: Lab, text: str) -> None:
         super().__init__(lab.layout.kubeconfig, text)
         self.lab = lab
-        self.applied = load_text(_last_applied(lab.layout)).lab
+        self.applied = load_text(lab.layout.cluster_file.read_text()).lab
         self.wanted = load_text(text)
 
     @property
@@ -84,7 +75,7 @@ class LabSite(Site):
 
     def text_beside(self, stored: str) -> str:
         """Return the file to store: `up` keeps what swaps have changed, unless the file changes the same field."""
-        return with_swaps_kept(self.text, _last_applied(self.lab.layout), stored)
+        return with_swaps_kept(self.text, self.lab.layout.cluster_file.read_text(), stored)
 
     async def changes(self, client: Client, stored: ClusterConfig, wanted: ClusterConfig) -> Sequence[PlannedChange]:
         """Return the fields that change; the labels that either file names are read from the Nodes."""
@@ -117,7 +108,7 @@ class LabSite(Site):
         """Apply the section `lab` alone, for a cluster that stores no cluster file."""
 
         async def apply(client: Client) -> None:
-            changes = await self.changes(client, load_text(_last_applied(self.lab.layout)), self.wanted)
+            changes = await self.changes(client, load_text(self.lab.layout.cluster_file.read_text()), self.wanted)
             for planned in changes:
                 say(str(planned))
             for each in self.steps_after(client, changes, timeout):
@@ -136,25 +127,9 @@ class LabSite(Site):
             await remove_simulated(self.lab)
         await asyncio.to_thread(self._set_links)
         atomic_files.write(self.lab.layout.cluster_file, self.text.encode())
-        self.lab.layout.former_cluster_file.unlink(missing_ok=True)
 
     def _set_links(self) -> None:
         lab = find_lab(self.lab.state.name)
         nodes = node_overrides.load(lab.layout).beside(self.wanted.lab.nodes).of(self.wanted.lab.nodes)
         topology = replace(lab, config=replace(self.wanted, lab=replace(self.wanted.lab, nodes=nodes))).topology
         link_settings.apply(lab.layout, topology, {device.name for device in topology.devices if network.exists(device)})
-
-    async def restart_by_signal(self, process: Process, timeout: float) -> bool:
-        """Restart a process that has run since before the package was upgraded. Raises LabTimeout."""
-        layout = self.lab.layout
-        node = self.lab.server if process.is_server else process.title
-        program = "server" if process.is_server else "agent"
-        port = self.wanted.server.port if process.is_server else AGENT_PORT
-        if not node_processes.program_of(layout, node, program):
-            return False
-        if process.is_server:
-            text = with_settings(layout.cluster_file.read_text(), settings_of(self.text, OF_SERVERS))
-            atomic_files.write(layout.cluster_file, text.encode())
-        with step(f"  {process.title}: restarting by a signal"):
-            await program_restart.restart(layout, node, program, timeout, partial(node_processes.is_listening, layout, node, program, port))
-        return True

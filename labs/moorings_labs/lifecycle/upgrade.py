@@ -18,7 +18,7 @@ from moorings_labs.links.shaper import Shaper
 from moorings_labs.node import interpreter, node_processes
 from moorings_labs.node.node_files import NodePlan
 
-from . import agent_upgrade, api_readiness
+from . import agent_upgrade, api_readiness, running_release
 
 DAEMONS = (platform_record.DAEMON, DAEMON, FORWARDER)
 POLL_SECONDS = 0.1
@@ -73,6 +73,9 @@ async def restart_outdated(lab: Lab, plans: Sequence[NodePlan], timeout: float) 
     if any(program.name == "server" and _has_store_in_memory(lab, program.plan) for program in outdated):
         advice = f"To start again with an empty store: `moorings down {name}`, then the `moorings up` that created the lab"
         raise _left_behind(outdated, "the store is in memory, so a restart of the server loses all objects", advice)
+    if outdated and not any(program.name == "server" for program in outdated):
+        await api_readiness.wait(lab, [], timeout)  # the servers may have been off, so that nobody could tell the agents' release
+        await asyncio.to_thread(running_release.require_supported, lab)
     current = [program for program in programs if program not in outdated]
     for position, program in enumerate(outdated):
         try:
@@ -89,7 +92,7 @@ async def restart_outdated(lab: Lab, plans: Sequence[NodePlan], timeout: float) 
 
 
 async def _wait_until_started(programs: Sequence[Program]) -> None:
-    """A program gets its stamp after its imports; one of an earlier release only opens its port."""
+    """A program gets its stamp after its imports."""
     deadline = patience.Deadline(START_SECONDS)
     for program in programs:
         async for _ in Attempts(deadline, POLL_SECONDS):

@@ -6,7 +6,6 @@ from functools import reduce
 from pathlib import Path
 
 from moorings_core.base.file_lock import exclusive
-from moorings_core.clusters.restarts import code_stamp
 from moorings_core.kernel import namespaces, rtnetlink
 from moorings_core.kernel.rtnetlink import emulation
 from moorings_core.ports.links import LinkProperties
@@ -59,10 +58,6 @@ class Shaper:
     def open_detour(self, detour: detours.Detour) -> None:
         """Have the relay serve a queue. Raises LinkError."""
         with self._locked():
-            relay = self.relay_pid()
-            if relay and not code_stamp.of_process(relay):  # that of release 0.3.0 knows no detours
-                relay_client.stop(self._directory)
-                relay_client.start(self._directory)
             self._ensure_relay()
             detours.save(self._directory, detour)
             relay_client.follow(self._directory, detour.key)

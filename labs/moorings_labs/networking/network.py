@@ -125,7 +125,7 @@ async def remove_namespaces(*names: str) -> None:
 
 
 def _announce(node: Device, address: str) -> None:
-    """Send gratuitous ARP for a new node: a lab of an earlier release has other MACs in its caches."""
+    """Send gratuitous ARP for a new node: its neighbours may have cached another MAC for its address."""
 
     def send() -> None:
         with connect() as connection:

@@ -54,7 +54,7 @@ def _node(fields: dict[str, Any]) -> LabNode:
 
 
 def _fields(node: LabNode) -> dict[str, Any]:
-    """Defaults are left out, since earlier releases refuse fields that they do not know."""
+    """Defaults are left out."""
     defaults = asdict(LabNode(""))
     return {field: value for field, value in asdict(replace(node, ports=())).items() if field == "roles" or value != defaults[field]}
 

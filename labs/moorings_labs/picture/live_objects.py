@@ -84,7 +84,7 @@ class LiveObjects:
 async def _informers(client: HttpClient) -> list[Informer]:
     informers = [Informer(client, resources.CONFIG_MAPS, cluster_map.NAMESPACE, fields=f"metadata.name={cluster_map.NAME}")]
     for resource in WATCHED:
-        with suppress(NotFound):  # the server of an earlier release has no swaps
+        with suppress(NotFound):  # upstream's API server has no swaps
             async with asyncio.timeout(SILENCE_SECONDS):
                 await client.list(resource, limit=1)
             informers.append(Informer(client, resource, page=PAGE, transform=_slim))

@@ -25,7 +25,6 @@ from moorings_core.config.resolv_conf import Upstream, parse_upstreams
 from moorings_core.ports import dns
 from moorings_core.ports.cluster import DnsConfig
 from moorings_core.ports.dns import NAME, NAMESPACE, SERVICE_NAME, EndpointRole, Question, Responder, cluster_dns_ip, service
-from moorings_core.ports.dns import PORTS as PORTS  # for importers of the release before
 from moorings_core.ports.errors import AlreadyExists, ApiError, NotFound
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object, labels_of, namespace_of, owner_references_of, resource_version_of, spec_of
@@ -88,7 +87,7 @@ class DnsComponent:
         self._open_socket = open_socket
         self._role = EndpointRole.READY
         self._running: _Run | None = None
-        self._agent_port: int | None = None
+        self._has_standby = False
 
     @property
     def port(self) -> int:
@@ -119,11 +118,11 @@ class DnsComponent:
 
     def enable_standby(self, agent_port: int) -> None:
         """See `ports.dns.StandbyDns`."""
-        self._agent_port = agent_port
+        self._has_standby = True
 
     async def run(self) -> None:
         """Serve until cancelled. Raises OSError when no port can be had."""
-        self._running = _Run(self._context, self._upstreams, self._open_socket, self._agent_port)
+        self._running = _Run(self._context, self._upstreams, self._open_socket, has_standby=self._has_standby)
         self.configure(self._context, self._role)
         await self._running.run()
 
@@ -132,7 +131,7 @@ class _Run:
     """Answers from the API, and keeps the Service and this node's EndpointSlice."""
 
     def __init__(
-        self, context: NodeContext, upstreams: Callable[[], Sequence[Upstream]], open_socket: OpenSocket, agent_port: int | None
+        self, context: NodeContext, upstreams: Callable[[], Sequence[Upstream]], open_socket: OpenSocket, *, has_standby: bool
     ) -> None:
         self._context, self._upstreams, self._open_socket = context, upstreams, open_socket
         self._services = Informer(context.client, SERVICES, transform=trimmed_objects.trim_service, page=PAGE, probe=True)
@@ -157,7 +156,7 @@ class _Run:
         self._woken = asyncio.Event()
         self._config = config.services.dns
         self._stubs: Mapping[str, Sequence[Upstream]] = {}
-        self._standby = Standby(context.run, agent_port, self._settings, self._records) if agent_port else None
+        self._standby = Standby(context.run, self._settings, self._records) if has_standby else None
 
     def configure(self, config: DnsConfig, upstreams: Callable[[], Sequence[Upstream]], role: EndpointRole) -> None:
         """Change the settings while the sockets stay open. Other upstreams start with an empty cache."""
@@ -346,12 +345,6 @@ class _Run:
 
 def _networks(cidrs: Iterable[str]) -> list[Network]:
     return [ipaddress.ip_network(cidr, strict=False) for cidr in cidrs]
-
-
-def endpoint_slice(name: str, node: Object, addresses: Sequence[str], port: int) -> Object:
-    """Return `ports.dns.endpoint_slice` for importers of the release before."""
-    made = dns.endpoint_slice(node, addresses[0], port)
-    return made | {"metadata": made["metadata"] | {"name": name}}
 
 
 def _foreign(have: Object, wanted: Object) -> bool:

@@ -17,8 +17,6 @@ PROTOCOL = 79
 LOOPBACK = 1
 METRIC = 1023
 """Below the default of IPv6 routes: an administrator's route to the same range is outranked instead of replaced"""
-OWN_METRICS = (METRIC, 1024)
-"""Agents of earlier releases use 1024"""
 
 
 def wanted(addresses: Collection[str], settings: ProxySettings) -> set[Route]:
@@ -43,7 +41,7 @@ def installed(netns: str | None) -> list[Route]:
     """Return the routes of this backend. Protocol numbers are not reserved, so the rest of a route has to match too. Raises OSError."""
     with rtnetlink.connect(netns) as connection:
         routes = [route for family in (AF_INET, AF_INET6) for route in connection.routes(family, PROTOCOL)]
-    return [route for route in routes if (route.type, route.link) == (LOCAL, LOOPBACK) and route.metric in OWN_METRICS]
+    return [route for route in routes if (route.type, route.link) == (LOCAL, LOOPBACK) and route.metric == METRIC]
 
 
 def apply(routes: Collection[Route], netns: str | None, *, only_add: bool = False) -> int:

@@ -109,7 +109,6 @@ FOR_AFFINITY: Chains = {
     "affinity-input": ("type nat hook input priority 90;", ("ct status dnat jump remember",)),
 }
 OPTIONAL: Chains = {**FOR_SOURCE_RANGES, **FOR_EXTERNAL_ADDRESSES, **FOR_AFFINITY}
-OF_EARLIER_RELEASES = ("late-output", "remember-forward", "remember-input", "services", "offer-snat", "mark-snat")
 
 
 def commands(chains: Chains) -> str:

@@ -5,7 +5,7 @@ from collections.abc import Collection
 
 from moorings_core.kernel.nftables import Batch, Commands, Connection
 
-from .chains import OF_EARLIER_RELEASES, OPTIONAL
+from .chains import OPTIONAL
 from .ruleset import Ruleset
 
 
@@ -32,7 +32,7 @@ class OptionalChains:
 
     def adopt(self, chains: set[str]) -> None:
         """Take in all chains that the kernel has, whatever rules they hold."""
-        self._present = chains & {*OPTIONAL, *OF_EARLIER_RELEASES}
+        self._present = chains.intersection(OPTIONAL)
         self._written = set()
 
     def add_needed(self) -> set[str]:

@@ -12,9 +12,10 @@ from tests.support.traffic import Echo, ask_tcp, ask_udp
 
 from moorings_cni import nat_rules, uplink, veth
 from moorings_cni.masquerade import Masquerade
-from moorings_cni.network_policy.incremental_compiler import Compiler, LocalPod
+from moorings_cni.network_policy.incremental_compiler import Compiler
 from moorings_cni.network_policy.kernel_table import Table
 from moorings_cni.network_policy.model import pod_of, policy_of
+from moorings_cni.network_policy.pod_index import LocalPod
 from moorings_core.kernel.ipvs import MISSING, is_there
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.network import AttachmentKey, PodRequest

@@ -5,9 +5,10 @@ from contextlib import closing
 
 import pytest
 
-from moorings_cni.network_policy.incremental_compiler import Compiler, LocalPod
+from moorings_cni.network_policy.incremental_compiler import Compiler
 from moorings_cni.network_policy.kernel_table import Table
 from moorings_cni.network_policy.model import pod_of, policy_of
+from moorings_cni.network_policy.pod_index import LocalPod
 from moorings_core.kernel import nftables
 from moorings_core.kernel.namespaces import call_in_new
 from moorings_core.ports.objects import Key

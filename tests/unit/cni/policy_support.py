@@ -5,8 +5,9 @@ import sys
 from hypothesis import strategies as st
 
 from moorings_cni.network_policy import static_rules
-from moorings_cni.network_policy.incremental_compiler import Compiler, LocalPod
+from moorings_cni.network_policy.incremental_compiler import Compiler
 from moorings_cni.network_policy.model import NamedPort, Pod, policy_of
+from moorings_cni.network_policy.pod_index import LocalPod
 from moorings_core.ports.objects import Key
 
 NAMESPACES, NAMES = ("x", "y", "z"), ("a", "b", "c")

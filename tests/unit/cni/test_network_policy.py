@@ -16,8 +16,8 @@ from tests.support.examples import examples
 from tests.unit.scheduler.steps import steps as instructions
 
 from moorings_cni.network_policy import ip_blocks, model, static_rules
-from moorings_cni.network_policy.incremental_compiler import Compiler, LocalPod
-from moorings_cni.network_policy.pod_index import LabelGroups
+from moorings_cni.network_policy.incremental_compiler import Compiler
+from moorings_cni.network_policy.pod_index import LabelGroups, LocalPod
 from moorings_cni.network_policy.trace_verdict import Endpoint, evaluate
 from moorings_core.base.scheme.selectors import parse_labels
 from moorings_core.ports.objects import Key

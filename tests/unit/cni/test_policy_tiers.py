@@ -15,8 +15,9 @@ from tests.support.policy_objects import ALL, cluster_policy, namespaces, rule, 
 from moorings_cni.network_policy import cluster_elements, static_rules
 from moorings_cni.network_policy.cluster_model import CLUSTER_POLICIES, VERSIONS, cluster_policy_of, node_of
 from moorings_cni.network_policy.cluster_watch import served_version
-from moorings_cni.network_policy.incremental_compiler import CLUSTER_WIDE, Compiler, LocalPod
+from moorings_cni.network_policy.incremental_compiler import CLUSTER_WIDE, Compiler
 from moorings_cni.network_policy.model import NamedPort, Pod
+from moorings_cni.network_policy.pod_index import LocalPod
 from moorings_cni.network_policy.size_limits import ClusterTooLarge
 from moorings_cni.network_policy.trace_verdict import ClusterRules, Endpoint, evaluate
 from moorings_core.ports.errors import Forbidden, NotFound

@@ -18,7 +18,7 @@ _marks = ExitStack()
 
 
 def mark_agent(run: Path) -> None:
-    """Tell the standby that this agent knows of it. It gives way to any other agent, as after a downgrade. Raises OSError.
+    """Create the standby's directory, and take the lock without which a standby of 0.5.0 would end. Raises OSError.
 
     The lock lasts until the process exits or is replaced, as the agent's port does.
     """

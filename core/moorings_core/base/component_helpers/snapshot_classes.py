@@ -19,7 +19,7 @@ class SnapshotSupport(StrEnum):
 
 
 def support_annotation(driver: str) -> str:
-    """Return the annotation of a CSINode that holds a driver's `SnapshotSupport`. Agents of earlier releases don't write it."""
+    """Return the annotation of a CSINode that holds a driver's `SnapshotSupport`."""
     return f"snapshots.storage.moorings.dev/{driver}"
 
 

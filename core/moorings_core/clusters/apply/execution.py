@@ -136,7 +136,6 @@ class Execution:
         say("restarts:")
         unsettled = await self._restarts.take_over()
         processes = await self._restarts.check(self._differences.text)
-        # Processes that report nothing are taken to lack what the others lack.
         changed = {step.change.path for step in self._differences.changes} | {path for process in processes for path in process.outdated}
         await self._confirm_earlier_restarts(processes)
         before_stopped_apply = await self._health.stored_baseline() if restarts(self._differences.changes) else None
@@ -186,9 +185,6 @@ class Execution:
             outlook = "repeat this command when it is back" if process.is_server else "it applies the settings when it starts"
             say(f"  {process.title}: not running; {outlook}")
             return not process.is_server
-        if process.report is None:
-            say(f"  {process.title}: runs an earlier release, which does not restart on request")
-            return await self._site.restart_by_signal(process, self._options.timeout)
         if kept := [path for path in paths if is_within(path, process.kept)]:
             say(f"  {process.title}: with several servers, each takes {some(kept)} from its own --config")
         return not kept

@@ -11,6 +11,7 @@ from moorings_core.base.terminal.progress import say
 from moorings_core.client.admin_client import connected
 from moorings_core.client.http import HttpClient
 from moorings_core.config.parameters import is_routed_outside
+from moorings_core.kubernetes.api import version_skew
 from moorings_core.ports.losses import LossKind, Waiver
 from moorings_core.swaps import swap_planning
 from moorings_core.swaps.choice import RANGES, Section
@@ -53,6 +54,7 @@ async def propose(site: Site, options: ApplyOptions, *, checked: bool) -> Propos
         return Proposal(Plan(site.title, [*site.preparation, NO_SERVER]), None)
 
     async def work(client: HttpClient) -> Proposal:
+        await version_skew.require_supported(client)
         differences = await find_differences(client, site)
         planner = _Planner(client, site, differences, options, checked=checked and not differences.needs(ApplyMethod.NEVER))
         return Proposal(Plan(site.title, await planner.steps(), client.credentials.server, UNCHANGED), differences)

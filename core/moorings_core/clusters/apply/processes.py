@@ -8,11 +8,11 @@ from moorings_core.client.resources import API_SERVER_LEASES, LEASES, NODES
 from moorings_core.clusters.restarts.messages import REPORT, SERVER_REPORT, Report, report_of
 from moorings_core.clusters.restarts.settings import OF_AGENTS, OF_SERVERS, is_within
 from moorings_core.kubernetes.api.identity_lease import NAMESPACE, address_of, is_live, status_of
+from moorings_core.kubernetes.api.version_skew import has_agent
 from moorings_core.ports import objects
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object, annotations_of, name_of
 from moorings_core.ports.simulation import REAL_NODES
-from moorings_core.swaps.directives import follows_directives, has_agent
 
 PER_SERVER = ("server.run",)
 """What several servers take from their own --config, since they may divide the work"""
@@ -20,7 +20,7 @@ PER_SERVER = ("server.run",)
 
 @dataclass(frozen=True, slots=True)
 class Process:
-    """id: its name in requests. title: its name for users. report: None for an earlier release. kept: sections that apply leaves."""
+    """id: its name in requests. title: its name for users. report: None before its first one. kept: sections that apply leaves."""
 
     id: str
     title: str
@@ -83,5 +83,5 @@ def _agent(node: Object) -> Process:
     name = name_of(node)
     conditions = objects.status_of(node).get("conditions") or ()
     is_running = any(condition["type"] == "Ready" and condition["status"] != "Unknown" for condition in conditions)
-    report = report_of(annotations_of(node).get(REPORT)) if follows_directives(node) else None
+    report = report_of(annotations_of(node).get(REPORT))
     return Process(f"node/{name}", name, is_running, is_ready(node), report)

@@ -14,7 +14,6 @@ from moorings_core.ports.losses import Waiver
 
 from . import change_plan
 from .change_plan import PlannedChange
-from .processes import Process
 
 
 class NoCluster(MooringsError):
@@ -98,10 +97,6 @@ class Site:
 
     async def await_storage(self, outcome: str, seconds: float) -> None:
         """Wait until storage that the site runs is healthy. outcome: begins the error. Raises MooringsError."""
-
-    async def restart_by_signal(self, process: Process, timeout: float) -> bool:
-        """Restart a process of an earlier release, which knows no requests; return whether that is possible here."""
-        return False
 
 
 def hosts(kubeconfig: Path, text: str, source: str) -> Site:

@@ -1,22 +1,31 @@
 """What `moorings install` checks before it changes a host."""
 
 import asyncio
+import socket
+from collections.abc import Awaitable, Callable
+from functools import partial
 from pathlib import Path
 
 from moorings_core.base.pki.authority import hosts_of
 from moorings_core.base.pki.join_request import MAX_NAME
 from moorings_core.base.pki.node_credentials import NodeCredentials
 from moorings_core.base.values import names
+from moorings_core.client.admin_client import with_client
+from moorings_core.client.resources import NODES
 from moorings_core.config import installation, load_file
+from moorings_core.config.cidr_checks import AGENT_PORT
 from moorings_core.config.diff import changed_fields
 from moorings_core.config.installation import Flags
+from moorings_core.kubernetes.api import version_skew
 from moorings_core.kubernetes.api.admission.node_restriction.plugin import is_reserved_label
 from moorings_core.kubernetes.store import active_store
 from moorings_core.kubernetes.store.store_choice import SWAP_ADVICE, holds_cluster
+from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig, StoreConfig
 from moorings_core.ports.errors import MooringsError
 
 AGENT_ROOT = Path("/var/lib/moorings/agent")
+ANSWER_SECONDS = 5.0
 
 
 class InstallRefused(MooringsError):
@@ -47,6 +56,8 @@ def check_server(installed: Flags | None, flags: Flags, config: ClusterConfig) -
     if not _has_started(data):
         return
     old_config = _installed_config(old_data)
+    if installed and _is_listening((old_config or config).server.port):
+        _check_releases(old_data / installation.ADMIN_KUBECONFIG, version_skew.refusal)
     _check_store(data, old_config.server.store if old_config else None, config.server.store)
     for change in changed_fields(old_config or config, config) if data == old_data else ():
         if change.path in ("network.podCIDRs", "services.CIDRs"):
@@ -76,6 +87,33 @@ def check_agent(installed: Flags | None, flags: Flags, *, joins: bool) -> None:
         raise InstallRefused(
             f"--root {root} does not contain the node's pods and volumes: drain the node, stop the agent and move {old_root} there"
         )
+    if installed and _is_listening(AGENT_PORT):
+        _check_releases(files.kubeconfig, partial(_agent_refusal, name))
+
+
+def _is_listening(port: int) -> bool:
+    """Only a process that runs can be too old: the data of a stopped one opens, whichever release has written it."""
+    with socket.socket() as probe:
+        probe.settimeout(ANSWER_SECONDS)
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
+def _check_releases(kubeconfig: Path, find_refusal: Callable[[Client], Awaitable[str]]) -> None:
+    async def ask(client: Client) -> str:
+        async with asyncio.timeout(ANSWER_SECONDS):
+            return await find_refusal(client)
+
+    try:
+        refusal = with_client(kubeconfig, ask)
+    except (MooringsError, OSError):  # the installation may be what repairs the way to the API
+        return
+    if refusal:
+        raise InstallRefused(refusal)
+
+
+async def _agent_refusal(name: str, client: Client) -> str:
+    node = await client.get(NODES, name)
+    return f"{version_skew.complaint([name])}: {version_skew.ADVICE}" if version_skew.has_old_agent(node) else ""
 
 
 def _has_started(data: Path) -> bool:

@@ -13,7 +13,6 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import TypeVar
 
-from moorings_core.base import release
 from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.base.pki import ca_rotation
 from moorings_core.base.pki.ca_rotation import NAMESPACE, SECRET, Rotation
@@ -28,7 +27,8 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.paging import PAGE, pages_of
 from moorings_core.client.resources import CONFIG_MAPS, NODES, PODS, SECRETS
 from moorings_core.config import cluster_map
-from moorings_core.health.cluster_findings import some, version_of
+from moorings_core.health.cluster_findings import some
+from moorings_core.kubernetes.api import version_skew
 from moorings_core.kubernetes.api.identity_lease import address_of, list_live_leases, status_of
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError, NotFound, ServerTimeout, ServiceUnavailable
@@ -75,9 +75,9 @@ class CaRotationDriver:
         return self._record.phase if self._record else ""
 
     async def require_upgraded(self) -> None:
-        """Raise RotationRefused if a server or node runs a release that cannot follow a rotation."""
-        if old := await self._ask(_of_first_release):
-            raise RotationRefused(f"release {release.FIRST_VERSION} can't follow a rotation: upgrade {some(old)} first")
+        """Raise RotationRefused if a server or an agent runs a release that is too old."""
+        if refusal := await self._ask(version_skew.refusal):
+            raise RotationRefused(refusal)
 
     async def begin(self) -> None:
         """Publish the first phase of a new rotation, once the one before has ended everywhere."""
@@ -159,12 +159,7 @@ class CaRotationDriver:
 
 
 async def _nodes(client: HttpClient) -> list[Object]:
-    return [node async for node in pages_of(client, NODES, labels=REAL_NODES) if version_of(node)]
-
-
-async def _of_first_release(client: HttpClient) -> list[str]:
-    servers = [address_of(lease) for lease in await list_live_leases(client) if status_of(lease)["version"] == release.FIRST_VERSION]
-    return servers + [name_of(node) for node in await _nodes(client) if version_of(node) == release.FIRST_VERSION]
+    return [node async for node in pages_of(client, NODES, labels=REAL_NODES) if version_skew.has_agent(node)]
 
 
 async def _servers_behind(client: HttpClient, serial: int) -> list[str]:
@@ -199,7 +194,7 @@ async def nodes_behind(client: Client, serial: int, seconds: float) -> list[str]
 
 def _summary(node: Object) -> Object:
     metadata = {field: node["metadata"].get(field) for field in ("name", "resourceVersion", "annotations")}
-    return {"metadata": metadata, "follows": bool(version_of(node)) and is_ready(node)}
+    return {"metadata": metadata, "follows": version_skew.has_agent(node) and is_ready(node)}
 
 
 def _is_behind(node: Object, serial: int) -> bool:

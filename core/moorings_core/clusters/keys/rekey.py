@@ -56,8 +56,7 @@ def prepare(data: Path, config_file: Path | None, *, force: bool) -> RekeyPlan:
 
 def _is_own(lease: Object, data: Path) -> bool:
     address = address_of(lease)
-    names = (identity_of(data, address), identity_of(data))
-    return name_of(lease) in names and address in hosts_of((data / "pki" / "server.crt").read_bytes())
+    return name_of(lease) == identity_of(data, address) and address in hosts_of((data / "pki" / "server.crt").read_bytes())
 
 
 async def _running_servers(data: Path, choice: ActiveStore) -> list[Object]:
@@ -82,8 +81,7 @@ async def await_reencryption(data: Path, choice: ActiveStore, key: str, seconds:
 
 
 async def _is_reencrypted(store: EncryptedStore, key: str) -> bool:
-    """Servers of earlier releases do not report their key; for them the stored values alone decide."""
-    if any(status_of(lease).get("encryptionKey", key) != key for lease in await _live_leases(store)):
+    if any(status_of(lease).get("encryptionKey") != key for lease in await _live_leases(store)):
         return False
     values = (record.value for record in (await store.inner.list("")).records)
     return all(value.startswith(MARK + f"{key}:".encode()) for value in values if value.startswith(MARK))

@@ -15,6 +15,7 @@ from moorings_core.clusters.lifecycle.errors import StepFailed, listing
 from moorings_core.clusters.lifecycle.hosts import Host, by_name
 from moorings_core.clusters.lifecycle.parallel import for_all
 from moorings_core.clusters.lifecycle.ssh import ScriptFailed
+from moorings_core.kubernetes.api.version_skew import OLDEST_RUNNING
 from moorings_core.ports.objects import Key, Object
 
 POLL_SECONDS = 2.0
@@ -71,7 +72,8 @@ async def scan(hosts: Sequence[Host], drivers: Collection[str], seconds: float) 
         except ScriptFailed as error:
             if "no such command" not in str(error).lower():
                 raise
-            raise StepFailed("its release can't list volumes: run `moorings cluster upgrade --skip-health-check` first") from None
+            advice = f"run `moorings cluster upgrade --skip-health-check` with moorings {OLDEST_RUNNING} first"
+            raise StepFailed(f"its release can't list volumes: {advice}") from None
 
     async for _ in Attempts(seconds, POLL_SECONDS):
         await for_all("looking for surviving volumes", by_name(hosts), ask)

@@ -58,7 +58,7 @@ def mark_for_child() -> Iterator[int]:
 
 
 def of_process(pid: int) -> str:
-    """Return the stamp of a process; "" if it has ended, is still starting, or is of release 0.3.0 or earlier."""
+    """Return the stamp of a process; "" if it has none, as while it is starting."""
     with suppress(OSError):
         for descriptor in Path(f"/proc/{pid}/fd").iterdir():
             with suppress(OSError):  # closed meanwhile

@@ -4,24 +4,16 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
-from moorings_core.base.release import FIRST_VERSION, FORMATS, LAB_FORMATS, VERSION
+from moorings_core.base.release import FORMATS, LAB_FORMATS, VERSION
 from moorings_core.client.problem_reports import node_problems
 from moorings_core.config import ConfigError, cloud_choice
-from moorings_core.health.cluster_findings import some, version_of
+from moorings_core.health.cluster_findings import some
 from moorings_core.kubernetes.api.identity_lease import address_of, status_of
-from moorings_core.kubernetes.kubelet import sysctls
+from moorings_core.kubernetes.api.version_skew import agent_version, has_agent, is_earlier
 from moorings_core.ports import network, objects
-from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.findings import Finding
 from moorings_core.ports.objects import Object, annotations_of, key_of, name_of
 from moorings_core.volumes.volume_moves import COMPLETED, FAILED
-
-from .version_order import is_earlier
-
-
-def running_releases(servers: Sequence[Object], nodes: Sequence[Object]) -> set[str]:
-    """Return the releases of all servers and agents. servers: their Leases."""
-    return {status_of(lease)["version"] for lease in servers} | set(filter(None, map(version_of, nodes)))
 
 
 def versions(servers: Sequence[Object], nodes: Sequence[Object]) -> Iterator[Finding]:
@@ -29,12 +21,14 @@ def versions(servers: Sequence[Object], nodes: Sequence[Object]) -> Iterator[Fin
     running: dict[tuple[str, str], list[str]] = defaultdict(list)
     for lease in servers:
         running["servers", status_of(lease)["version"]].append(address_of(lease))
-    for node in filter(version_of, nodes):
-        running["nodes", version_of(node)].append(name_of(node))
+    for node in filter(has_agent, nodes):
+        running["nodes", agent_version(node)].append(name_of(node))
     for (area, version), names in running.items():
-        direction = "upgrade" if is_earlier(version, VERSION) else "downgrade"
-        change = "as this release" if version == VERSION else f"{direction} to {VERSION}"
-        yield Finding(area, f"{version}, {change}: {some(names)}")
+        if is_earlier(VERSION, version):
+            yield Finding.failed(area, f"{version}, which is later than {VERSION}: {some(names)}", "install that release or a later one")
+        else:
+            change = "as this release" if version == VERSION else f"upgrade to {VERSION}"
+            yield Finding(area, f"{version or 'unknown'}, {change}: {some(names)}")
     if silent := [name_of(node) for node in nodes if not is_ready(node)]:
         yield Finding.failed("nodes", f"not Ready: {some(silent)}", "moorings cluster status")
     if failing := [name_of(node) for node in nodes if node_problems(node)]:
@@ -49,9 +43,9 @@ def formats(servers: Sequence[Object]) -> Iterator[Finding]:
         if number > FORMATS.get(name, 0):
             yield Finding.failed("formats", f"{name} has the version {number}, which this release can't read", "install a later release")
         else:
-            yield Finding("formats", f"{name} is migrated from version {number} to {FORMATS[name]}: a downgrade requires a backup")
+            yield Finding("formats", f"{name} is migrated from version {number} to {FORMATS[name]}, which only a backup undoes")
     if not stored:
-        yield Finding("formats", "no format changes, so a downgrade remains possible")
+        yield Finding("formats", "no format changes")
 
 
 def cluster_file(error: ConfigError, *, is_fatal: bool) -> Iterator[Finding]:
@@ -61,20 +55,6 @@ def cluster_file(error: ConfigError, *, is_fatal: bool) -> Iterator[Finding]:
             yield Finding.failed("cluster file", str(each), "correct it on the servers and in the ConfigMap kube-system/moorings")
         else:
             yield Finding("cluster file", f"{each} (a running cluster goes on)")
-
-
-def changes(config: ClusterConfig, nodes: Sequence[Object], pods: Sequence[Object]) -> Iterator[Finding]:
-    """Yield what the nodes of release 0.1.0 would do differently. pods: those with sysctls."""
-    old = {name_of(node) for node in nodes if version_of(node) == FIRST_VERSION}
-    if old and config.kubelet.eviction_hard:
-        thresholds = ", ".join(f"{signal} < {value}" for signal, value in config.kubelet.eviction_hard.items())
-        yield Finding("changes", f"nodes begin to evict pods, so look at `df` on each first: {thresholds}")
-    if old and not config.network.parameters.get("cloudMetadata"):
-        yield Finding("changes", "pods no longer reach the cloud's metadata service, unless network.parameters.cloudMetadata is set")
-    allowed = sysctls.allowed(config.runtime.parameters.get("allowedUnsafeSysctls") or ())
-    if refused := [str(key_of(pod)) for pod in pods if pod["spec"].get("nodeName") in old and sysctls.refusal(pod, allowed)]:
-        advice = "list them in runtime.parameters.allowedUnsafeSysctls"
-        yield Finding.failed("changes", f"pods with unsafe sysctls could not be started again: {some(refused)}", advice)
 
 
 def under_way(config_map: Object, nodes: Sequence[Object], moves: Sequence[Object]) -> Iterator[Finding]:
@@ -92,7 +72,7 @@ def steps(servers: Sequence[Object], nodes: Sequence[Object], *, is_lab: bool = 
     """Yield what is to be done."""
     hosts = {
         "server": [address_of(lease) for lease in servers if status_of(lease)["version"] != VERSION],
-        "agent": [name_of(node) for node in filter(version_of, nodes) if version_of(node) != VERSION],
+        "agent": [name_of(node) for node in filter(has_agent, nodes) if agent_version(node) != VERSION],
     }
     if not any(hosts.values()):
         yield Finding("steps", f"none: all run {VERSION}")
@@ -103,5 +83,5 @@ def steps(servers: Sequence[Object], nodes: Sequence[Object], *, is_lab: bool = 
         return
     yield Finding("steps", "read CHANGELOG.md, then: moorings backup FILE")
     for role, names in hosts.items():
-        if names:  # a plain restart would keep the earlier release's unit and settings of the host
+        if names:  # a plain restart would keep the old unit and settings of the host
             yield Finding("steps", f"one at a time on {some(names)}: install the package, then run: moorings install {role}")

@@ -136,7 +136,7 @@ class Scanner:
                 listing = await connection.call("ScanVolumes", SCAN_SECONDS, parameters=parameters, secrets=credentials)
             except CsiError as error:
                 if error.code == "UNIMPLEMENTED":
-                    return  # a foreign driver, or a process of an earlier release
+                    return  # a foreign driver
                 answer.errors.append(error.message)
                 continue
             answer.is_asked = True

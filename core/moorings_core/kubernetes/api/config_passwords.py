@@ -1,22 +1,16 @@
-"""Passwords of the cluster file: kept in the Secret kube-system/moorings, which nodes and administrators read, and not in the ConfigMap.
-
-An agent that reads the Secret says so on its Node. As long as one of the nodes does not, the ConfigMap keeps what it has: an agent of an
-earlier release that starts again reads nothing else.
-"""
+"""Passwords of the cluster file: kept in the Secret kube-system/moorings, which nodes and administrators read, and not in the ConfigMap."""
 
 import asyncio
 import base64
 from collections.abc import Mapping
 
 from moorings_core.base.log import get_logger
-from moorings_core.client.resources import CONFIG_MAPS, NODES, SECRETS
+from moorings_core.client.resources import CONFIG_MAPS, SECRETS
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.config.passwords import extract_passwords
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Conflict, NotFound
-from moorings_core.ports.node import READS_PASSWORDS
-from moorings_core.ports.objects import Object, annotations_of, resource_version_of
-from moorings_core.ports.simulation import REAL_NODES
+from moorings_core.ports.objects import Object, resource_version_of
 
 log = get_logger(__name__)
 POLL_SECONDS = 2.0
@@ -30,13 +24,9 @@ def secret_of(passwords: Mapping[str, str]) -> Object:
 
 async def keep_passwords(client: Client) -> None:
     """Move passwords that stand in the ConfigMap, until cancelled: an administrator may write some there at any time."""
-    waiting = False
     while True:
         try:
-            waits = await move_passwords(client)
-            if waits and not waiting:
-                log.warning("passwords stay in the ConfigMap, which agents of an earlier release read", nodes=waits)
-            waiting = bool(waits)
+            await move_passwords(client)
         except Conflict:
             log.debug("the ConfigMap was changed meanwhile")
         except ApiError as error:
@@ -44,23 +34,19 @@ async def keep_passwords(client: Client) -> None:
         await asyncio.sleep(POLL_SECONDS)
 
 
-async def move_passwords(client: Client) -> int:
-    """Move passwords from the ConfigMap to the Secret; return how many nodes still need them there. Raises ApiError."""
+async def move_passwords(client: Client) -> None:
+    """Move passwords from the ConfigMap to the Secret. Raises ApiError."""
     try:
         stored = await client.get(CONFIG_MAPS, NAME, NAMESPACE)
     except NotFound:
-        return 0
+        return
     text, passwords = extract_passwords((stored.get("data") or {}).get(FILE, ""))
     if not passwords:
-        return 0
+        return
     await write_passwords(client, passwords)
-    nodes = (await client.list(NODES, labels=REAL_NODES)).items
-    waits = [node for node in nodes if annotations_of(node).get(READS_PASSWORDS) != "true"]
-    if not waits:
-        patch = {"metadata": {"resourceVersion": resource_version_of(stored)}, "data": {FILE: text}}
-        await client.patch(CONFIG_MAPS, NAME, NAMESPACE, patch)
-        log.info("passwords of the cluster file moved to the Secret", names=",".join(passwords))
-    return len(waits)
+    patch = {"metadata": {"resourceVersion": resource_version_of(stored)}, "data": {FILE: text}}
+    await client.patch(CONFIG_MAPS, NAME, NAMESPACE, patch)
+    log.info("passwords of the cluster file moved to the Secret", names=",".join(passwords))
 
 
 async def write_passwords(client: Client, passwords: Mapping[str, str]) -> None:

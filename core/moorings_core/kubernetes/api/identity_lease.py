@@ -29,11 +29,12 @@ ADDRESS = "moorings.dev/address"
 STATUS = "moorings.dev/server-status"
 DEAD_AFTER = 40.0
 """Age in seconds at which a Lease counts as that of a dead server, for callers that read it once and do not watch it"""
-OF_FIRST_RELEASE = {"version": release.FIRST_VERSION, "period": 10.0, "formats": dict.fromkeys(release.FORMATS, 1), "caRotation": 0}
+UNREPORTED = {"version": "", "period": 10.0, "formats": {}, "caRotation": 0}
+"""The values of a status that a Lease lacks"""
 
 
 def identity_of(data: Path, address: str = "") -> str:
-    """Return the name of a server: the same after every restart. Without an address it is the name that earlier releases use.
+    """Return the name of a server: the same after every restart. A stored Lease may still have the name without an address.
 
     Cloned machines have the same host name and files, so only the address tells them apart.
     """
@@ -90,6 +91,7 @@ class IdentityLease:
         """Renew or create it. period: seconds until the next time. Raises ApiError."""
         self._changed.clear()
         now = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+        # Servers of 0.5.0 ignore a status whose renewTime is not that of the Lease.
         marks = {ADDRESS: self.address, STATUS: json.dumps(self._status | {"period": period, "renewTime": now})}
         try:
             await self._client.patch(LEASES, self.name, NAMESPACE, {"metadata": {"annotations": marks}, "spec": {"renewTime": now}})
@@ -114,18 +116,10 @@ def address_of(lease: Object) -> str:
 
 
 def status_of(lease: Object) -> dict[str, Any]:
-    """Return a server's status.
-
-    Release 0.1.0 reports none, and leaves the annotation of a later release unchanged. 0.3.0 is the first that reports its startTime.
-    """
+    """Return a server's status."""
     with suppress(LookupError, TypeError, ValueError):
-        found = json.loads(lease["metadata"]["annotations"][STATUS])
-        if found["renewTime"] == lease["spec"]["renewTime"]:
-            status = OF_FIRST_RELEASE | dict(found)
-            if status["version"] == release.SECOND_VERSION and "startTime" in status:
-                status["version"] = release.THIRD_VERSION
-            return status
-    return OF_FIRST_RELEASE
+        return UNREPORTED | dict(json.loads(lease["metadata"]["annotations"][STATUS]))
+    return UNREPORTED
 
 
 def is_live(lease: Object, now: float) -> bool:

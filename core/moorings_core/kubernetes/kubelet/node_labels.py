@@ -24,7 +24,7 @@ def annotation(given: Mapping[str, str]) -> Mapping[str, str]:
 def changed(given: Mapping[str, str], node: Object) -> Mapping[str, str | None]:
     """Return the labels to set on a Node that is there, None for those to remove. Pure.
 
-    A node without the annotation has the agent of an earlier release, which set all of them at each start.
+    A Node without the annotation gets all of them.
     """
     live, noted = labels_of(node), annotations_of(node).get(GIVEN)
     if noted is None:

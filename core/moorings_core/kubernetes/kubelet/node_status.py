@@ -153,6 +153,7 @@ class NodeStatus:
         given = self._facts.labels
         status = await self._status({})
         provided = {PROVIDED_IP: ",".join(self._facts.addresses)} if self._facts.awaits_cloud else {}
+        # Servers of 0.5.0 wait for READS_PASSWORDS, and for moorings' own declared features.
         known: Object = {"labels": {**own, **given}, "annotations": {READS_PASSWORDS: "true", **provided, **node_labels.annotation(given)}}
         node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": self._facts.name, **known}, "spec": {}, "status": status}
         taints = [{"key": "node.kubernetes.io/not-ready", "effect": "NoSchedule"}]

@@ -19,7 +19,7 @@ from moorings_core.base.log import get_logger
 from moorings_core.base.supervise import ChangingComponents
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NODES
-from moorings_core.ports.errors import ApiError, Forbidden, NotFound
+from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object
 from moorings_core.ports.sites import BEHIND_NAT, TUNNELS, nat_address
 
@@ -76,10 +76,7 @@ class NatTraversal:
         known = nat_address(node)
         if known and self._client.credentials.server != self._client.configured_server:
             return known  # after a failover, the server may be one that is reached through the pod network's tunnel
-        try:
-            source = parse_address((await self._ask())["address"])
-        except (Forbidden, NotFound):  # a server of an earlier release
-            return known
+        source = parse_address((await self._ask())["address"])
         if source is None or source in map(parse_address, self._addresses):
             return ""
         if not known:

@@ -20,7 +20,7 @@ def as_digits(addresses: Sequence[str], reach: Mapping[str, Reach]) -> str:
 
 
 def best_reach(addresses: Sequence[str], reports: Iterable[Report], field: str) -> dict[str, Reach] | None:
-    """Return the widest reach that any node gives each address; None if a node does not say, as one of an earlier release."""
+    """Return the widest reach that any node gives each address; None if a node does not say."""
     best = dict.fromkeys(addresses, Reach.NONE)
     for report in reports:
         digits = report.detail.get(field)

@@ -19,7 +19,7 @@ from moorings_core.ports.server import ServerContext
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Choice, config_of
-from moorings_core.swaps.directives import Report, Stage
+from moorings_core.swaps.directives import Stage
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import ServerSteps
@@ -58,11 +58,6 @@ class CloudSteps(ServerSteps):
     def annotations(self, wanted: Choice, error: str) -> Mapping[str, str | None]:
         """Return why the file's cloud is not in use."""
         return {ERROR: f"{wanted.backend}: {error}" if error else None}
-
-    def earlier_release(self, run: SwapRun, stage: Stage, node: Object) -> Report | None:
-        """Such agents follow another backend, but not other parameters."""
-        is_followed = run.source.backend != run.target.backend or run.source == run.target
-        return Report() if is_followed else super().earlier_release(run, stage, node)
 
     async def check(self, run: SwapRun) -> None:
         """Refuse a cloud that can't be created or does not answer, and ask the nodes how they would announce the addresses in use."""

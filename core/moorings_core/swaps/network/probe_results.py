@@ -20,7 +20,7 @@ class ProbeResult:
 
     passed: how many peers have answered. failed: what was lost, by peer. excused: peers that lost probes before the swap, too.
     settling: for how many seconds failures may be temporary. reached: peers that answer full-size packets.
-    uses_udp: the node has sent and answered UDP over the target. Agents up to 0.3.0 report neither of these two.
+    uses_udp: the node has sent and answered UDP over the target.
     cut_off: the hosts outside the cluster that answered a pod before the swap, and do not now.
     """
 

@@ -19,7 +19,7 @@ from moorings_core.network.transport_keeper import TransportKeeper
 from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError, Peer, SpeaksToRouters, StandbyTransport, Transport
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.ranges import is_within, versions_of
-from moorings_core.swaps.directives import follows_directives
+from moorings_core.swaps.directives import runs_port
 
 from .probe_results import ProbeResult
 from .way_out import WayOut
@@ -161,11 +161,11 @@ class Probes:
             for probe, ping in pings.items()
             if not probe.is_full_size and self._has_probe_pod(probe.peer)
         }
-        pings |= {probe: ping for probe, ping in handshakes.items() if baseline.get(probe, True)}  # agents up to 0.3.0 refuse them
+        pings |= {probe: ping for probe, ping in handshakes.items() if baseline.get(probe, True)}  # a firewall may pass no TCP
         return {probe: ping._replace(allows_icmp=baseline.get(probe) != BY_UDP) for probe, ping in pings.items()}
 
     def _has_probe_pod(self, name: str) -> bool:
-        return follows_directives(self._keeper.nodes.get(name) or {}, "network")
+        return runs_port(self._keeper.nodes.get(name) or {}, "network")
 
     def _pings(self, own: Peer, peers: Sequence[Peer], mtu: int) -> dict[Probe, Ping]:
         """A node without a probe pod answers at its own address, which still takes a pod address across in both directions."""

@@ -14,10 +14,9 @@ from moorings_core.client.paging import all_of
 from moorings_core.client.resources import PODS
 from moorings_core.network.announcements import view_of
 from moorings_core.ports.losses import Waiver
-from moorings_core.ports.network import ERROR
-from moorings_core.ports.objects import Object, annotation_of, condition_of, is_deleting
+from moorings_core.ports.objects import Object, condition_of, is_deleting
 from moorings_core.swaps.backend_swap import SwapFailed
-from moorings_core.swaps.directives import MAX_ERROR, Report, Stage, follows_directives, has_agent, runs_port
+from moorings_core.swaps.directives import Report, Stage, runs_port
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.probing import SKIP_ADVICE
 from moorings_core.swaps.run import SwapRun
@@ -44,10 +43,9 @@ class NetworkSteps(Steps):
     async def check(self, run: SwapRun) -> None:
         """Refuse what a node can't do."""
         ready = {key.name: node for key, node in run.nodes.items.items() if is_ready(node)}
-        foreign = [name for name, node in ready.items() if not self.takes_part(node)]
-        earlier = [name for name, node in ready.items() if has_agent(node) and not follows_directives(node)]
-        if foreign and earlier and run.source != run.target:
-            raise SwapFailed(f"upgrade the agents of {some(earlier)} first: they would wait for {some(foreign)}, where no agent runs")
+        standalone = [name for name, node in ready.items() if self.takes_part(node) and not runs_port(node, "network")]
+        if standalone and replace(run.source, backend=run.target.backend) != run.target:
+            raise SwapFailed(f"the standalone CNI on {some(standalone)} can swap only the backend, not parameters or MTU")
         await self.on_nodes(run, Stage.CHECK, {UNPROBED: Waiver.SKIP_PROBES in run.waivers})
 
     async def prepare(self, run: SwapRun) -> None:
@@ -85,23 +83,6 @@ class NetworkSteps(Steps):
     def takes_part(self, node: Object) -> bool:
         """Whether a node runs an agent or the standalone CNI."""
         return runs_port(node, "network") or bool(view_of(node).accepts)
-
-    def earlier_release(self, run: SwapRun, stage: Stage, node: Object) -> Report | None:
-        """Judge a node by the transports that it announces. It learns of the swap only when the file changes."""
-        if stage is Stage.CHECK and replace(run.source, backend=run.target.backend) != run.target:
-            return Report(error="it runs an earlier release or the standalone CNI, which can swap only the backend, not parameters or MTU")
-        if stage in (Stage.CHECK, Stage.PREPARE):
-            return Report()
-        choice = run.source if stage in (Stage.REVERT, Stage.DISCARD) else run.target
-        view = view_of(node)
-        if view.sends != {choice.backend}:
-            error = annotation_of(node, ERROR)
-            # With BGP, a node reports missing routes until its sessions are up.
-            is_refused = f"; {choice.backend}: " in f"; {error}" and "no router advertises" not in error
-            return Report(error=error[:MAX_ERROR]) if is_refused else None
-        leftovers = view.accepts - view.sends if stage in (Stage.RETIRE, Stage.DISCARD) else ()
-        is_needed = (any(name in view_of(other).sends for other in run.nodes.items.values()) for name in leftovers)
-        return Report() if all(is_needed) else None
 
     async def on_nodes(self, run: SwapRun, stage: Stage, detail: Mapping[str, Any] | None = None) -> Mapping[str, Report]:
         """Also wait for nodes that were Ready a moment ago: if only the agent is restarting, the next stage would cut its pods off."""

@@ -4,7 +4,6 @@ import asyncio
 import time
 from collections.abc import Iterator, Mapping, Sequence
 
-from moorings_core.base import release
 from moorings_core.base.addresses import parse_address
 from moorings_core.base.component_helpers.node_removal import Placement
 from moorings_core.base.component_helpers.workload_health import owner_of
@@ -12,7 +11,7 @@ from moorings_core.client import resources
 from moorings_core.client.paging import all_of
 from moorings_core.config.cluster_map import FILE, NAMESPACE
 from moorings_core.config.range_record import DEFAULT_SERVICE_CIDR, FROM_FILE
-from moorings_core.kubernetes.api.identity_lease import address_of, is_live, status_of
+from moorings_core.kubernetes.api.identity_lease import address_of, is_live
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.losses import Forecast, Loss, LossKind, ObjectName, Waiver, enumeration
@@ -63,11 +62,9 @@ async def forecast(client: Client, source: Choice, target: Choice) -> Forecast:
 
 async def _of_servers(client: Client, change: RangeChange) -> list[str]:
     leases = await all_of(client, resources.LEASES, NAMESPACE, labels=resources.API_SERVER_LEASES)
-    versions = {address_of(lease): status_of(lease)["version"] for lease in leases if is_live(lease, time.time())}
-    if others := [address for address, version in versions.items() if version != release.VERSION]:
-        return [f"the servers {some(others)} run another release than {release.VERSION}: finish the upgrade first"]
+    addresses = [address_of(lease) for lease in leases if is_live(lease, time.time())]
     new = [*change.new_pods, *change.new_services]
-    if inside := [address for address in versions if parse_address(address) and is_within(address, new)]:
+    if inside := [address for address in addresses if parse_address(address) and is_within(address, new)]:
         return [f"a new range contains the addresses of the servers {some(inside)}: choose another range"]
     return []
 

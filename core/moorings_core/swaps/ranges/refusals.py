@@ -9,14 +9,13 @@ from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.base.limits import MAX_CLUSTER_RANGES
 from moorings_core.config import cidr_checks, machines_checks
 from moorings_core.config.parameters import capabilities, is_routed_outside
+from moorings_core.kubernetes.api.version_skew import has_agent
 from moorings_core.network import peers
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.ports.node import FOLLOWS_RANGES
-from moorings_core.ports.objects import Object, name_of, status_of
+from moorings_core.ports.objects import Object, name_of
 from moorings_core.ports.parameters import Capability
 from moorings_core.ports.ranges import is_within, overlapping, versions_of
-from moorings_core.swaps.directives import has_agent
 from moorings_core.swaps.node_barrier import some
 
 from .change import RangeChange
@@ -71,8 +70,6 @@ def of_nodes(change: RangeChange, config: ClusterConfig, nodes: Sequence[Object]
         yield "the nodes run upstream's kubelet, whose ranges never change: that takes a new cluster"
     elif foreign:
         yield f"no agent of moorings runs on {some(foreign)}, and other kubelets don't follow a change of the ranges: remove these nodes"
-    if earlier := [name_of(node) for node in nodes if has_agent(node) and not _follows_ranges(node)]:
-        yield f"the agents of {some(earlier)} are of an earlier release, which can't change ranges: upgrade them first"
     addresses = {name_of(node): _addresses_of(node) for node in nodes}
     for cidr in (*change.new_pods, *change.new_services):
         if inside := [f"{name} ({address})" for name, own in addresses.items() for address in own if is_within(address, [cidr])]:
@@ -127,10 +124,6 @@ def of_platform(change: RangeChange, config: ClusterConfig, *, moves_pods: bool)
 def with_ranges(config: ClusterConfig, pods: Sequence[str]) -> ClusterConfig:
     """Return a configuration with other ranges of pods."""
     return replace(config, network=replace(config.network, pod_cidrs=tuple(pods)))
-
-
-def _follows_ranges(node: Object) -> bool:
-    return FOLLOWS_RANGES in (status_of(node).get("declaredFeatures") or ())
 
 
 def _addresses_of(node: Object) -> tuple[str, ...]:

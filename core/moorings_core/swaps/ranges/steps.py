@@ -14,12 +14,13 @@ from typing import Any
 from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.config import cidr_checks
 from moorings_core.config.range_record import RECORD, RETIRED, encode, encode_retired
+from moorings_core.kubernetes.api.version_skew import has_agent
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Object, name_of, resource_version_of
 from moorings_core.ports.ranges import ClusterRanges, assigned_ranges, versions_of
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.backend_swap import SwapFailed
-from moorings_core.swaps.directives import Report, Stage, has_agent
+from moorings_core.swaps.directives import Report, Stage
 from moorings_core.swaps.network.pod_probes import remove_probes
 from moorings_core.swaps.network.probe_results import UNPROBED
 from moorings_core.swaps.network.steps import NetworkSteps
@@ -53,10 +54,6 @@ class RangeSteps(NetworkSteps):
     def takes_part(self, node: Object) -> bool:
         """Whether a node runs an agent."""
         return has_agent(node)
-
-    def earlier_release(self, run: SwapRun, stage: Stage, node: Object) -> Report | None:
-        """Such an agent has joined since the check."""
-        return Report(error="its agent is of an earlier release, which can't change ranges: upgrade it first")
 
     def probed_subject(self, run: SwapRun) -> str:
         """Name the ranges that are tried."""

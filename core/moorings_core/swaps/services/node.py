@@ -18,7 +18,6 @@ from moorings_core.config.backend_calls import STOP_SECONDS, call_backend, rehea
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.errors import ApiError, first_cause, reason_of
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.objects import annotations_of
 from moorings_core.ports.proxy import BACKEND, ERROR, DrainingProxy, ProxyComponent, ProxyError
 from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.directives import Stage
@@ -72,11 +71,7 @@ class ProxySwap:
     async def run(self) -> None:
         """Serve and follow swaps until cancelled."""
         context = self._context
-        if not self._markers.exists():  # an agent of an earlier release has only the annotation
-            node = await context.client.get(NODES, context.name)
-            self._markers.mkdir(parents=True)
-            if (previous := annotations_of(node).get(BACKEND)) in backends.installed("proxy"):
-                (self._markers / str(previous)).touch()
+        self._markers.mkdir(parents=True, exist_ok=True)
         try:
             await follow_assignments(SwapFollower(context.client, "services", context.name), self, "proxy")
         finally:
@@ -194,7 +189,7 @@ class ProxySwap:
         return replace(self._context, config=replace(config, services=services))
 
     async def _announce(self, backend: str | None, error: str) -> None:
-        """Write the annotations that `cluster status` and the commands of earlier releases read."""
+        """Write the annotations that show the active backend and its error."""
         annotations = {ERROR: error or None} | ({BACKEND: backend} if backend else {})
         while True:
             with suppress(ApiError, OSError):

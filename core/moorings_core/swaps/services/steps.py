@@ -10,10 +10,10 @@ from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.dns import NAMESPACE, SERVICE_NAME
 from moorings_core.ports.errors import AlreadyExists, NotFound
 from moorings_core.ports.losses import Waiver
-from moorings_core.ports.objects import Object, annotations_of
-from moorings_core.ports.proxy import BACKEND, ERROR, PROBE_PROXY, PROXY_NAME, SKIPPED_BY
+from moorings_core.ports.objects import Object
+from moorings_core.ports.proxy import PROBE_PROXY, PROXY_NAME, SKIPPED_BY
 from moorings_core.swaps.backend_swap import SwapFailed
-from moorings_core.swaps.directives import Report, Stage, follows_directives, runs_port
+from moorings_core.swaps.directives import Stage, runs_port
 from moorings_core.swaps.network.pod_probes import on_each, remove_probes, require_pods, retried, script_failure
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.probing import SKIP_ADVICE
@@ -36,12 +36,10 @@ class ServicesSteps(Steps):
         return runs_port(node, "services")
 
     async def check(self, run: SwapRun) -> None:
-        """Also find the nodes that can't probe: they run an earlier release, or have no route to the Service range."""
+        """Also find the nodes that can't probe, because they have no route to the Service range."""
         reports = await self.on_nodes(run, Stage.CHECK)
-        earlier = {name for name in reports if not follows_directives(run.nodes.get(name) or {}, "services")}
-        unrouted = {name for name, report in reports.items() if report.detail.get("unrouted")}
-        if earlier or unrouted:
-            await run.remember(probedByPods=sorted(earlier | unrouted))
+        if unrouted := sorted(name for name, report in reports.items() if report.detail.get("unrouted")):
+            await run.remember(probedByPods=unrouted)
 
     async def prepare(self, run: SwapRun) -> None:
         """Start the new proxy, if it can be verified."""
@@ -74,18 +72,6 @@ class ServicesSteps(Steps):
         await super().roll_back(run)
         await remove_probes(run)
         await delete_probe(run)
-
-    def earlier_release(self, run: SwapRun, stage: Stage, node: Object) -> Report | None:
-        """Such an agent swaps by itself when the file names another backend, and keeps the parameters of its start."""
-        if stage in (Stage.CHECK, Stage.PREPARE):
-            if run.source.parameters != run.target.parameters or run.target.backend in EXTERNAL_NAMES:
-                return Report(error="its agent is of an earlier release, which can't swap parameters or to `external`: upgrade it first")
-            return Report()
-        backend = (run.source if stage in (Stage.REVERT, Stage.DISCARD) else run.target).backend
-        annotations = annotations_of(node)
-        if annotations.get(ERROR, "").startswith(f"{backend}: "):
-            return Report(error=annotations[ERROR])
-        return Report() if annotations.get(BACKEND) == backend else None
 
 
 async def probe_from_pod(run: SwapRun, address: str, node: str) -> None:

@@ -6,12 +6,12 @@ from collections.abc import Sequence
 
 from moorings_core.client.resources import CSI_DRIVERS, CSI_NODES, NODES, STORAGE_CLASSES
 from moorings_core.config.storage_choice import is_cloud_disks
+from moorings_core.kubernetes.api.version_skew import has_agent
 from moorings_core.kubernetes.controllers.framework import Cache, View
 from moorings_core.ports.losses import Forecast, Waiver
 from moorings_core.ports.objects import Key, Object, Resource, name_of
 from moorings_core.ports.sites import has_site_label
 from moorings_core.swaps.backend_swap import waivers_of
-from moorings_core.swaps.directives import has_agent
 from moorings_core.volumes.planning import moves
 from moorings_core.volumes.planning.placement_losses import placement_losses
 from moorings_core.volumes.planning.traits import DeclaredTraits

@@ -1,6 +1,6 @@
 """The storage drivers of a node: they come and go with the cluster's configuration, while pods run.
 
-Which ones run is said by the file and its annotation alone, as for agents of earlier releases. A swap's directive only asks for reports.
+Which ones run is said by the file and its annotation alone. A swap's directive only asks for reports.
 """
 
 from __future__ import annotations

@@ -16,11 +16,11 @@ from moorings_core.base.command_errors import SwapTimeout
 from moorings_core.base.terminal.plans import counted
 from moorings_core.client.resources import CSI_DRIVERS
 from moorings_core.config import load_text, with_storage
-from moorings_core.ports.objects import Object, annotation_of, key_of, name_of
+from moorings_core.ports.objects import annotation_of, key_of, name_of
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Section
-from moorings_core.swaps.directives import Report, Stage
+from moorings_core.swaps.directives import Stage
 from moorings_core.swaps.health import confirm_health
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
@@ -148,14 +148,6 @@ class StorageSteps(Steps):
             await self.on_nodes(run, Stage.DISCARD)
         if problems:
             raise SwapFailed(f"{_listing(problems)}\nswap class {plan.name} to its current backend to move the remaining volumes")
-
-    def earlier_release(self, run: SwapRun, stage: Stage, node: Object) -> Report | None:
-        """Such agents run the pinned drivers, one per backend, and show them in their CSINodes. They grow no pool."""
-        if stage is Stage.CHECK:
-            plan = _plan(run)
-            if plan.reconfigures_driver or sum(driver.backend == plan.target.backend for driver in plan.drivers.values()) > 1:
-                return Report(error="its agent is of an earlier release, which can't change a running storage driver: upgrade it first")
-        return Report()
 
 
 async def _left_behind(run: SwapRun, plan: SwapPlan) -> list[BoundClaim]:

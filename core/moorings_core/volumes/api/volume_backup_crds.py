@@ -93,7 +93,7 @@ def _requests() -> Object:
         "repositoryName": REPOSITORY,
         "delete": about({"type": "array", "items": BACKUP_ID, "maxItems": 100}, "Backups to delete before the others are listed."),
         "idPrefix": about({"type": "string", "pattern": "^[0-9a-f]{1,64}$"}, "List only the backups whose ID or set starts with this."),
-        "knowsSets": about(BOOLEAN, "Fail if the agent is of a release that lists the backups of incomplete sets as restorable."),
+        "knowsSets": about(BOOLEAN, "Has no effect. Commands of 0.5.0 set it."),
         "verifyPercent": about(PERCENT, "Check the repository and read this part of its data; with idPrefix, read those backups."),
         "nodeName": about(NAME, "The node that opens the repository."),
     }

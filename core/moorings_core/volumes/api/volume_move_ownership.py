@@ -28,7 +28,7 @@ def check_marks(cluster: ClusterView, a: Attributes) -> None:
 
 
 def _marks(obj: Object) -> set[tuple[str, str]]:
-    """Owners count whatever their API group, which agents of earlier releases don't check."""
+    """Owners count whatever their API group."""
     marks = {("owner", uid) for uid in owning_moves(obj)}
     return marks | {("label", uid)} if (uid := move_of(obj)) else marks
 

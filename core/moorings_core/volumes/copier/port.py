@@ -23,7 +23,7 @@ class Target(Protocol):
         """Return the bytes of data that it can hold, with those that it has."""
 
     def sector_size(self) -> int | None:
-        """Return the logical sector size of a device; None for a file system, or if the receiver is too old to report it."""
+        """Return the logical sector size of a device, or None for a file system."""
 
     def listing(self, start: int) -> Sequence[Listed]:
         """Return one page of the files that it had at the first call, directories before what is in them."""

@@ -37,7 +37,7 @@ class RemoteTarget:
         return int(self._ask("room"))
 
     def sector_size(self) -> int | None:
-        size = self._ask("check")  # older receivers answer this call with null, but would hang up on an unknown one
+        size = self._ask("check")
         return size if isinstance(size, int) else None
 
     def listing(self, start: int) -> Sequence[Listed]:

@@ -88,8 +88,6 @@ class Copy:
 
 def _require_same_sectors(old: int, new: int | None) -> None:
     override = "or give --allow-sector-size-change if the application does not depend on it"
-    if new is None:
-        raise TargetUnfit(f"the agent of the new volume's node does not report its sector size: upgrade that agent, {override}")
     if new != old:
         raise TargetUnfit(
             f"the device has sectors of {old} bytes and the new one of {new}, which can break partition tables, file systems and "

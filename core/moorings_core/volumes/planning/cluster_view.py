@@ -5,6 +5,7 @@ import time
 from collections.abc import Sequence
 
 from moorings_core.client import resources
+from moorings_core.kubernetes.api import version_skew
 from moorings_core.kubernetes.controllers.framework import Cache, View
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Forbidden, MooringsError, NotFound
@@ -18,12 +19,13 @@ from moorings_core.volumes.controllers.moves.upstream.switch import Recreating
 PAGE = 500
 
 
-class TooOld(MooringsError):
-    """The cluster's server knows no VolumeMoves."""
+class NoMoves(MooringsError):
+    """The cluster's API has no VolumeMoves."""
 
 
 async def read_view(client: Client, namespace: str = "") -> View:
-    """Return claims, workloads and moves of a namespace or all, and all volumes, classes and nodes. Raises ApiError, TooOld."""
+    """Return claims, workloads and moves of a namespace or all, and all volumes, classes and nodes. Raises ApiError, NoMoves, TooOld."""
+    await version_skew.require_supported(client)
     controller = VolumeMoveController()
     watches = [*controller.watches(), *filter(None, [controller.adopt(resources.VOLUME_MOVES)])]
     caches = {watch.resource: Cache(watch.resource, time.monotonic) for watch in watches}
@@ -64,13 +66,12 @@ async def _visible(client: Client, resource: Resource, namespace: str) -> Sequen
 
 
 async def listed(client: Client, resource: Resource, namespace: str = "", *, labels: str = "") -> Sequence[Object]:
-    """Return a collection, read in pages. Raises ApiError, TooOld."""
+    """Return a collection, read in pages. Raises ApiError, NoMoves."""
     try:
         page = await client.list(resource, namespace, labels=labels, limit=PAGE)
     except NotFound:
         if resource == resources.VOLUME_MOVES:
-            advice = "install the chart with moves.enabled=true" if await is_upstream(client) else "upgrade it and the agents first"
-            raise TooOld(f"this cluster's server can't move volumes: {advice}") from None
+            raise NoMoves("this cluster's server can't move volumes: install the chart with moves.enabled=true") from None
         return ()
     items = list(page.items)
     while page.continue_:

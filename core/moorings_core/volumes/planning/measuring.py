@@ -21,8 +21,6 @@ QUOTA_SECONDS = 10.0
 """How long a dry run may wait for the API to admit its pod"""
 MOUNT_SECONDS = 180.0
 """Clouds may take minutes to attach a disk, and a node to be seen as lost"""
-DRY_RUN = {"dryRun": True, "discardChanges": True}
-"""A server of an earlier release drops the first field. It refuses the second without a volumeName, so it moves nothing either"""
 
 
 class Unmeasured(NamedTuple):
@@ -52,11 +50,11 @@ async def measure(client: Client, claims: Sequence[Object]) -> Mapping[Key, Cont
 
 async def _measure(client: Client, claim: Object) -> Contents | Unmeasured:
     try:
-        move = await create_one(client, claim, {"claimName": name_of(claim), **DRY_RUN}, None, {})
+        move = await create_one(client, claim, {"claimName": name_of(claim), "dryRun": True}, None, {})
     except (Forbidden, NotFound) as error:
         return Unmeasured(str(error))
     try:
-        return await _outcome(client, move) if move["spec"].get("dryRun") else Unmeasured("the server is of an earlier release")
+        return await _outcome(client, move)
     except NotFound:
         return Unmeasured("its dry run was deleted")
     finally:

@@ -136,7 +136,6 @@ async def create_one(client: Client, claim: Object, spec: Object, after: Object 
     key = key_of(claim)
     owner = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "name": key.name, "uid": uid_of(claim)}
     metadata = metadata | {"generateName": f"{key.name[:50].rstrip('.-')}-", "namespace": key.namespace, "ownerReferences": [owner]}
-    # Older agents compare everything only if the field says so.
-    spec = {"readAll": True} | spec | ({"after": "/".join(key_of(after))} if after else {})
+    spec = spec | ({"after": "/".join(key_of(after))} if after else {})
     move = {"apiVersion": VOLUME_MOVES.api_version, "kind": VOLUME_MOVES.kind, "metadata": metadata, "spec": spec}
     return await client.create(VOLUME_MOVES, move)

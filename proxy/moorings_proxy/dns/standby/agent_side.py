@@ -34,10 +34,9 @@ RECORDS_PER_SECOND = 2000
 class Standby:
     """Its failures are reported as the node's problems, and never end the agent's own server."""
 
-    def __init__(self, run: Path, agent_port: int, settings: Callable[[], Settings], records: Callable[[], list[Object]]) -> None:
+    def __init__(self, run: Path, settings: Callable[[], Settings], records: Callable[[], list[Object]]) -> None:
         self._run = run
         self._directory = run / dns_standby.DIRECTORY
-        self._agent_port = agent_port
         self._settings = settings
         self._records = records
         self.records_changed = asyncio.Event()
@@ -82,9 +81,8 @@ class Standby:
             listener.bind(str(path))
             listener.listen()
             descriptors = [sock.fileno() for sock in (link, listener, *sockets)]
-            files = [self._directory.absolute() / name for name in (dns_standby.SOCKET, dns_standby.AGENT_LOCK)]
             await programs.run_async(
-                [PYTHON, "-I", "-S", KEEPER, *files, str(self._agent_port), *map(str, descriptors)],
+                [PYTHON, "-I", "-S", KEEPER, self._directory.absolute() / dns_standby.SOCKET, *map(str, descriptors)],
                 timeout=programs.GENEROUS_SECONDS,
                 pass_fds=descriptors,
                 start_new_session=True,

@@ -4,7 +4,6 @@ Runs as `python -I -S keeper.py` on every node, so it imports only what costs li
 """
 
 import _socket
-import fcntl
 import os
 import select
 import sys
@@ -15,7 +14,6 @@ PATIENCE_SECONDS = 1.0
 PING_SECONDS = 0.25
 LOOK_SECONDS = 0.05
 RESTART_SECONDS = 2.0
-DYING_SECONDS = 2.0
 SIGKILL = 9
 STAND_IN = "moorings_proxy.dns.standby.stand_in"
 
@@ -70,42 +68,6 @@ class StandIn:
         self._next_start = time.monotonic() + RESTART_SECONDS
 
 
-class OlderAgent:
-    """Detects an agent that knows of no standby: it has the kubelet's port, which it opens before DNS, but not the lock."""
-
-    def __init__(self, lock: str, port: int) -> None:
-        self._lock = lock
-        self._port = port
-        self._certain_at = time.monotonic() + DYING_SECONDS
-
-    def is_running(self) -> bool:
-        """Whether there is one. An agent that is dying may lose its lock before its port."""
-        if not self._is_locked():
-            if not self._is_listening():
-                self._certain_at = 0.0
-                return False
-            if not self._is_locked():
-                return time.monotonic() > self._certain_at
-        self._certain_at = time.monotonic() + DYING_SECONDS
-        return False
-
-    def _is_locked(self) -> bool:
-        with open(self._lock, "ab") as file:
-            try:
-                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except BlockingIOError:
-                return True
-        return False
-
-    def _is_listening(self) -> bool:
-        probe = _socket.socket()
-        probe.settimeout(LOOK_SECONDS)
-        try:
-            return probe.connect_ex(("127.0.0.1", self._port)) == 0
-        finally:
-            probe.close()
-
-
 def readable(descriptors: list[int], seconds: float | None) -> list[int]:
     """Wait for input or a hang-up. select(2) can't take the high numbers that an agent's descriptors may have."""
     poll = select.poll()
@@ -145,9 +107,9 @@ def hand_over(listener: _socket.socket, sockets: list[int]) -> _socket.socket:
 
 
 def main() -> None:
-    """Run until another keeper has the socket's path, the path is deleted, or an older agent runs."""
-    path, lock, *numbers = sys.argv[1:]
-    agent_port, link, listening, *sockets = map(int, numbers)
+    """Run until another keeper has the socket's path, or the path is deleted."""
+    path, *numbers = sys.argv[1:]
+    link, listening, *sockets = map(int, numbers)
     listener = _socket.socket(fileno=listening)
     for private in (link, listening):
         os.set_inheritable(private, False)
@@ -158,21 +120,17 @@ def main() -> None:
         os._exit(0)
     stand_in = StandIn(os.path.dirname(path), sockets)
     watch_agent(link, sockets, stand_in)
-    older_agent = OlderAgent(lock, agent_port)
     try:
-        while not older_agent.is_running():
-            if os.stat(path).st_ino != inode:
-                return
+        while os.stat(path).st_ino == inode:
             stand_in.reap()
             if readable(sockets, 0):
                 stand_in.start()
             if readable([listening], LOOK_SECONDS):
                 _caller = hand_over(listener, sockets)  # stays open: its end tells the caller that the port is free
     except FileNotFoundError:
-        pass
-    stand_in.kill()
-    for descriptor in sockets:
-        os.close(descriptor)
+        stand_in.kill()
+        for descriptor in sockets:
+            os.close(descriptor)
 
 
 if __name__ == "__main__":

@@ -4,7 +4,6 @@ import asyncio
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
-from moorings_core.base import release
 from moorings_core.base.addresses import url_host
 from moorings_core.clusters.lifecycle.census import Census
 from moorings_core.clusters.lifecycle.errors import PreflightFailed
@@ -20,8 +19,6 @@ from .cluster_state import ClusterState, Osd, read_cluster_state
 from .disk_slots import Slot, Use, slots_of
 from .host_state import HostState, read_host_state
 
-WITHOUT_CEPH = (release.SECOND_VERSION, release.THIRD_VERSION, release.FOURTH_VERSION)
-"""The versions with which the names of earlier releases on hosts begin"""
 LOST_MONITORS = "see docs/guides/ceph-on-hosts.md#two-hosts-are-lost"
 
 
@@ -121,8 +118,6 @@ class CephCensus:
             return
         if not self.is_wanted:
             return
-        if outdated := [host.name for host in self.census.hosts if host.is_installed and host.facts.current.startswith(WITHOUT_CEPH)]:
-            yield f"{outdated[0]} runs a release that can't read cephDisks: run `moorings cluster upgrade` first"
         if not self.exists:
             unreached = [target.title for target, _ in self.census.unreachable if target.ceph_disks]
             survivors = [host.name for host, slots in self.slots.items() if any(slot.use is not Use.NEW for slot in slots)]

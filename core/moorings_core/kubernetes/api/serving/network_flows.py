@@ -50,9 +50,6 @@ class NetworkFlows:
         if response.stream is None:
             raise ServiceUnavailable(f"its agent answered with status {response.status}")
         async with aclosing(cast("AsyncGenerator[bytes]", response.stream)) as chunks:
-            if response.status == 404:
-                await anext(chunks, None)  # the connection is closed only by a stream that has started
-                raise ServiceUnavailable("its agent does not serve flows: upgrade it")
             if response.status != 200:
                 raise ServiceUnavailable(orjson.loads(await anext(chunks, b"{}")).get("message") or f"status {response.status}")
             async for chunk in chunks:

@@ -40,7 +40,7 @@ def follow_set(state: TaskState) -> Result | None:
         return state.wait("")  # a task with a message has no place in the queue
     if state.phase == PENDING and state is not leader:
         return state.wait("waiting for the other backups of its set") if leader.phase == PENDING else begin(state)
-    if state.phase == RUNNING and "order" not in state.status:  # begun by the server of an earlier release
+    if state.phase == RUNNING and "order" not in state.status:  # a stored task of release 0.3.0 has none
         return None
     if state is leader and (step := capture.advance(backups)):
         return step

@@ -23,7 +23,7 @@ from .sets import CAPTURED, COPYING, CUTTING, PAUSED_STEPS, PAUSING, PLANNING, R
 from .state import is_bound
 
 MAX_PAUSE_SECONDS = 300
-"""For sets. Released commands and schedules back up one claim of any size, and must not begin to fail"""
+"""For sets. The backup of a single claim has no limit, whatever its size"""
 MAX_INTERRUPTIONS = 5
 TERMINATING_SECONDS = 3600.0
 WITHOUT_PAUSE = "use a class with snapshots, stop the pods, or give --live and accept an inconsistent backup"
@@ -54,9 +54,6 @@ def _plan(backups: BackupSet) -> Result:
 
 def _get_ready(backups: BackupSet) -> Result | None:
     leader, pods = backups.leader, pauses.writers(backups)
-    for node in {pod["spec"]["nodeName"] for pod in pods}:
-        if leader.has_old_agent(node):
-            return leader.fail("AgentTooOld", f"the agent of {node} is of a release that can't pause pods: upgrade it, or give --live")
     if not all(map(backups.is_ready, backups.readers)) or pauses.rivals(backups):
         return None
     if leaving := next(filter(is_deleting, pods), None):

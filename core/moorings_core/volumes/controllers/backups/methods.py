@@ -34,7 +34,7 @@ def plan(backups: BackupSet) -> Object:
             direct[member.claim_name] = f"its driver takes no snapshots on {member.status['node']}"
         else:
             classes[member.claim_name] = chosen
-    is_live = bool(leader.spec.get("live") or (direct and leader.has_old_agent(leader.status["node"])))
+    is_live = bool(leader.spec.get("live"))
     group_class = "" if direct else _group_class(backups)
     is_atomic = not direct and (len(backups.members) == 1 or bool(group_class))
     return {"direct": direct, "snapshotClasses": classes, "groupClass": group_class, "live": is_live, "pauses": not (is_live or is_atomic)}

@@ -1,12 +1,12 @@
 """A task with what the caches have of its repository, claims and mover pod."""
 
-import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from moorings_core.base.component_helpers.volume_marks import awaits_data, move_of
+from moorings_core.base.component_helpers.volume_marks import move_of
 from moorings_core.client.resources import BACKUP_REPOSITORIES, BACKUP_TASKS, NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
+from moorings_core.kubernetes.api import version_skew
 from moorings_core.kubernetes.controllers import pods, timestamps, writes
 from moorings_core.kubernetes.controllers.framework import Intent, PendingEvent, Result, View
 from moorings_core.ports.objects import Object, Resource, is_deleting, name_of, namespace_of, spec_of, status_of, uid_of
@@ -18,13 +18,6 @@ POLL_SECONDS = 1.0
 """Nodes and the snapshots of a group wake no task: an unfinished one looks at them this often"""
 PARALLEL_TASKS = 3
 """Sets and requests that run at once for one repository, uploads of one set, and restores for each node"""
-OLD_AGENT = re.compile(r"\+moorings(\.0\.[0-3]\..*)?$")
-"""The kubeletVersion of the releases whose agents would ignore NEW_FIELDS and requests to pause"""
-NEW_FIELDS = {
-    "VolumeBackup": ("set", "repositoryNamespace", "samplePercent"),
-    "VolumeRestore": ("paths", "salvage"),
-    "RepositoryRequest": ("verifyPercent", "knowsSets"),
-}
 
 
 def is_bound(claim: Object | None) -> bool:
@@ -113,15 +106,10 @@ class TaskState:
     def movers(self) -> Sequence[Object]:
         return self.view.by_index(PODS, BY_MOVE, f"{self.namespace}/{self.uid}")
 
-    def has_old_agent(self, node: str) -> bool:
-        """Whether a node's agent is of a release before 0.4."""
-        status = status_of(self.view.get(NODES, node) or {})
-        return bool(OLD_AGENT.search((status.get("nodeInfo") or {}).get("kubeletVersion", "")))
-
     def best_node(self, nodes: Iterable[str]) -> str:
-        """Return the node that has opened the repository first, if it is among some. Nodes with a current agent go before it."""
+        """Return the node that has opened the repository first, if it is among some."""
         usual = status_of(self.repository or {}).get("node")
-        return min(nodes, key=lambda node: (self.has_old_agent(node), node != usual, node))
+        return min(nodes, key=lambda node: (node != usual, node))
 
     def name_of(self, part: str) -> str:
         """Return the name of a temporary object of the task."""
@@ -150,12 +138,9 @@ class TaskState:
         return self.update(phase=self.phase, message=message)
 
     def prepare(self, node: str, **fields: object) -> Result:
-        """Begin the task on a node, unless its agent would ignore a part of it."""
-        features = [f"spec.{field}" for field in NEW_FIELDS[self.task["kind"]] if field in self.spec]
-        if self.claim is not None and awaits_data(self.claim):
-            features.append("claims that wait for data")
-        if features and self.has_old_agent(node):
-            return self.fail("AgentTooOld", f"the agent of {node} is of a release without {features[0]}: upgrade it")
+        """Begin the task on a node, unless its agent is too old, and might ignore a part of it."""
+        if version_skew.has_old_agent(self.view.get(NODES, node) or {}):
+            return self.fail("AgentTooOld", f"{version_skew.complaint([node])}: {version_skew.ADVICE}")
         return self.update(phase=PREPARING, message="", node=node, startTime=timestamps.stamp(self.now), **fields)
 
     def run(self, **fields: object) -> Result:

@@ -1,12 +1,11 @@
 """The dry run of a move: a mover pod mounts the old volume, and its agent counts the files. No other pod is touched."""
 
-from moorings_core.client.resources import NODES, PODS, VOLUME_MOVES
+from moorings_core.client.resources import PODS, VOLUME_MOVES
 from moorings_core.kubernetes.controllers import timestamps, writes
 from moorings_core.kubernetes.controllers.framework import Intent, Result
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
-from moorings_core.ports.node import MEASURES_VOLUMES
-from moorings_core.ports.objects import Object, is_deleting, name_of, status_of
+from moorings_core.ports.objects import is_deleting, name_of
 from moorings_core.volumes.controllers.mover_objects import mover_pod
 from moorings_core.volumes.volume_moves import COMPLETED, FAILED, PENDING, phase_of
 
@@ -31,7 +30,7 @@ def measuring(state: MoveState, switch: Switch = IN_PLACE) -> Result:
     if timestamps.since(state.move["metadata"]["creationTimestamp"], state.now) > MEASURING_SECONDS:
         return Result([writes.delete(VOLUME_MOVES, state.move)])
     if not state.side("source"):
-        return _begin(state, switch)
+        return _begin(state)
     sender = state.side("sender")
     if not ("contents" in sender or sender.get("failed") or _is_claim_gone(state)):
         if state.movers:  # this also clears what the API has said before it admitted the pod
@@ -43,24 +42,17 @@ def measuring(state: MoveState, switch: Switch = IN_PLACE) -> Result:
     return _end(state, COMPLETED if "contents" in sender else FAILED, sender.get("error", ""))
 
 
-def _begin(state: MoveState, switch: Switch) -> Result:
+def _begin(state: MoveState) -> Result:
     try:
         source = source_of(state.claim, state.spec["claimName"], state.view)
         nodes = reading_nodes(source, state.users, state.view)
     except Refused as refusal:
         return _end(state, FAILED, str(refusal))
-    able = [name for name in nodes if not switch.has_agents or _measures(state.view.get(NODES, name) or {})]
-    if not able:
-        return _end(state, FAILED, f"the agent of {nodes[0]} is of an earlier release")
-    return _write(state, phase=PENDING, source={"volume": name_of(source), "node": able[0], "pod": state.name_of(POD)})
+    return _write(state, phase=PENDING, source={"volume": name_of(source), "node": nodes[0], "pod": state.name_of(POD)})
 
 
 def _is_claim_gone(state: MoveState) -> bool:
     return state.claim is None or is_deleting(state.claim)
-
-
-def _measures(node: Object) -> bool:
-    return MEASURES_VOLUMES in (status_of(node).get("declaredFeatures") or ())
 
 
 def _end(state: MoveState, phase: str, message: str) -> Result:

@@ -1,0 +1,61 @@
+"""Refuses to change a lab whose servers or agents run a release that is too old; `version_skew` decides which are."""
+
+import asyncio
+
+from moorings_core.client.admin_client import with_client
+from moorings_core.client.paging import all_of
+from moorings_core.client.resources import NODES
+from moorings_core.clusters.restarts import code_stamp
+from moorings_core.config.cidr_checks import AGENT_PORT
+from moorings_core.kubernetes.api import identity_lease, version_skew
+from moorings_core.ports.client import Client
+from moorings_core.ports.errors import ApiError
+from moorings_core.ports.objects import name_of
+from moorings_core.ports.simulation import REAL_NODES
+from moorings_labs.lab import Lab, LabError, has_quorum
+from moorings_labs.node import node_processes
+
+ANSWER_SECONDS = 5.0
+
+
+def require_supported(lab: Lab) -> None:
+    """Raise LabError if a process that is too old runs in a lab. Blocks.
+
+    Only the API knows the releases, so a lab passes while that does not answer: the command may be what repairs it.
+    """
+    if not (lab.servers and lab.distribution.has("restarts") and has_quorum(lab)):
+        return
+    servers = [node for node in lab.servers if _runs_other_code(lab, node, "server", lab.config.server.port)]
+    agents = [node for node, _ in lab.state.nodes if _runs_other_code(lab, node, "agent", AGENT_PORT)]
+    if not (servers or agents):
+        return
+    try:
+        names = with_client(lab.layout.kubeconfig, lambda client: _old_processes(client, servers, agents))
+    except (ApiError, OSError):
+        return
+    if names:
+        name = lab.state.name
+        raise LabError(
+            f"{version_skew.complaint(names)}, so lab {name} was not changed\n"
+            f"To keep its pods running: `moorings up {name}` with moorings {version_skew.OLDEST_RUNNING} first\n"
+            f"To restart them: `moorings node poweroff {name}/NODE` for each node, then `moorings up {name}`"
+        )
+
+
+def _runs_other_code(lab: Lab, node: str, program: str, port: int) -> bool:
+    """A process without a stamp is still starting, unless it has opened its port."""
+    pid = node_processes.program_of(lab.layout, node, program)
+    if not pid:
+        return False
+    if stamp := code_stamp.of_process(pid):
+        return stamp != code_stamp.loaded()
+    return node_processes.is_listening(lab.layout, node, program, port)
+
+
+async def _old_processes(client: Client, servers: list[str], agents: list[str]) -> list[str]:
+    """Only the given processes are judged: the API shows the version of before for one that has just started."""
+    async with asyncio.timeout(ANSWER_SECONDS):
+        leases = await identity_lease.list_live_leases(client) if servers else []
+        nodes = await all_of(client, NODES, labels=REAL_NODES)
+    old_agents = [name_of(node) for node in nodes if name_of(node) in agents and version_skew.has_old_agent(node)]
+    return [*version_skew.old_processes(leases, ()), *old_agents]
