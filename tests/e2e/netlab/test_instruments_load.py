@@ -155,11 +155,11 @@ def test_ctrl_c_ends_the_verb_with_a_report(lab):
         ("https://kubernetes/ --from client", 4, "type LoadBalancer"),
         ("http://shop/ --from client --rate nan", 2, "rate must be"),
         ("http://shop/", 2, "--from"),
-        ("shop --from client", 2, "not a URL"),
+        ("shop --from client", 2, "is not one of http"),
     ],
 )
 def test_the_verb_says_what_is_wrong(lab, words, code, message):
-    result = lab.moorings("load", *words.split(), "--timeout=30s", check=False)
+    result = lab.moorings("traffic", *words.split(), "--timeout=30s", check=False)
     assert message in result.stdout + result.stderr
     assert result.returncode == code
 
