@@ -81,7 +81,7 @@ DEPENDING_ON_THE_MACHINE = (
     Skip(r"test_file_modes.py::", "this file system has no immutable files"),
     Skip(r"test_apt.py::", "this system has no apt", lambda: not shutil.which("apt-get")),
     Skip(r"^tests/e2e/install/", "micromamba is not installed", lambda: not shutil.which("micromamba")),
-    Skip(r"test_(gate|moved_modules|damage|chains).py::|e2e/upgrades/", "needs the repository's history", _without_history),
+    Skip(r"test_(gate|damage|chains).py::|e2e/upgrades/", "needs the repository's history", _without_history),
     # The Go module proxy does not serve csi-driver-host-path, so set-up can't build it.
     Skip(r"test_foreign_drivers.py::", "MOORINGS_HOSTPATH_PLUGIN does not name"),
 )

@@ -2,6 +2,7 @@
 
 import operator
 from pathlib import Path
+from typing import NamedTuple
 
 import griffe
 
@@ -20,13 +21,29 @@ COMPATIBLE = {
     "minLength": operator.ge,
     "maximum": operator.le,
 }
-MAY_GO = {"enum", "type", "required", "minimum", "minLength", "maximum", "pattern", "partial"}
+MAY_GO = {"enum", "type", "required", "minimum", "minLength", "maximum", "pattern"}
 MAY_COME = {"default", "repeats"}
 
 
+class Break(NamedTuple):
+    item: str
+    problem: str
+
+    def __str__(self):
+        return f"{self.item}: {self.problem}"
+
+
 def breaks(released, current):
-    """Return a line for each break."""
-    return [f"{item}: {problem}" for item, facts in released.items() for problem in _problems(facts, current.get(item))]
+    """Return the breaks. What has gone together with its module, class, command or section is not listed again."""
+    gone = [item for item in released if item not in current or "error" in current[item]]
+    prefixes = tuple(f"{item}{separator}" for item in gone for separator in " .[(")
+    modules = [item for item in gone if item.endswith(":")]
+    return [
+        Break(item, problem)
+        for item, facts in released.items()
+        if not item.startswith(prefixes) and not any(item != module and item.startswith(module) for module in modules)
+        for problem in _problems(facts, current.get(item))
+    ]
 
 
 def _problems(old, new):
@@ -46,7 +63,7 @@ def _is_compatible(fact, old, new):
     if fact not in new:
         return fact in MAY_GO
     if fact not in old:
-        return fact in MAY_COME or "partial" in old  # a partial record does not know all constraints of its release
+        return fact in MAY_COME
     if fact == "anyOf":
         return all(any(not list(_problems(choice, wider)) for wider in new[fact]) for choice in old[fact])
     return COMPATIBLE.get(fact, operator.eq)(old[fact], new[fact])

@@ -10,8 +10,8 @@ import enum
 import inspect
 import pkgutil
 import symtable
-from importlib import import_module
 from pathlib import Path
+from typing import TypeVar
 
 import click
 from _pytest.fixtures import getfixturemarker
@@ -19,18 +19,18 @@ from _pytest.fixtures import getfixturemarker
 SPECIAL_METHODS = {f"__{name}__" for name in "call enter exit aenter aexit iter aiter next anext len getitem contains".split()}  # noqa: SIM905
 
 
-def public_names(pattern):
-    """Yield "module:" and "module:name" for a module, or with "package.*" for all public modules of a package."""
-    module = import_module(pattern.removesuffix(".*"))
+def public_names(dotted):
+    """Yield "module:name" for a dotted name; for a module, "module:" and all public names that it defines or lists in `__all__`."""
+    module = pkgutil.resolve_name(dotted)
+    if not inspect.ismodule(module):
+        yield ":".join(dotted.rsplit(".", 1))
+        return
     symbols = symtable.symtable(Path(module.__file__).read_text(), module.__file__, "exec").get_symbols()
-    defined = {symbol.get_name() for symbol in symbols if symbol.is_assigned()} & vars(module).keys()
+    assigned = {symbol.get_name() for symbol in symbols if symbol.is_assigned()} & vars(module).keys()
+    defined = {name for name in assigned if not isinstance(getattr(module, name), TypeVar)}
     for name in {"", *defined, *getattr(module, "__all__", ())}:
         if not name.startswith("_"):
             yield f"{module.__name__}:{name}"
-    if pattern.endswith(".*"):
-        for child in pkgutil.iter_modules(getattr(module, "__path__", ())):
-            if not child.name.startswith("_"):
-                yield from public_names(f"{module.__name__}.{child.name}.*")
 
 
 def items(name):
@@ -80,6 +80,8 @@ def _facts(value):
 def _class_facts(cls):
     bases = sorted(base.__name__ for base in cls.__mro__[1:-1] if base.__module__ != "typing" and not base.__name__.startswith("_"))
     facts = {"kind": "class", "bases": bases}
+    if inspect.isabstract(cls):
+        facts["required"] = sorted(cls.__abstractmethods__)  # users' subclasses must have them
     if issubclass(cls, tuple):
         facts["length"] = len(getattr(cls, "_fields", ()))  # callers unpack it
     if not issubclass(cls, enum.Enum):

@@ -12,14 +12,14 @@ from pathlib import Path
 ROOT = Path(__file__).parents[2]
 
 
-def take(tree, *, modules=(), names=()):
-    """Return the interface of a tree. Its Python part has all public names of `modules`, and `names`."""
+def take(tree, *, documented=(), names=()):
+    """Return the interface of a tree. Its Python part has the `documented` dotted names, which must exist, and the recorded `names`."""
     with tempfile.TemporaryDirectory() as site:
         _write_metadata(tree, Path(site))
         path = [site, *(package.parent for package in packages(tree)), ROOT]
         process = subprocess.run(
             [sys.executable, "-m", "tests.interface.snapshot"],
-            input=json.dumps({"tree": str(tree), "modules": list(modules), "names": list(names)}),
+            input=json.dumps({"tree": str(tree), "documented": list(documented), "names": list(names)}),
             env=os.environ | {"PYTHONPATH": os.pathsep.join(map(str, path))},
             cwd=site,
             capture_output=True,
@@ -51,13 +51,14 @@ def _write_metadata(tree, site):
     (directory / "entry_points.txt").write_text("\n".join(lines))
 
 
-def _items(tree, modules, names):
+def _items(tree, documented, names):
     from moorings_core.cli import group
     from tests.interface import cluster_file, command_line, python_names
 
-    for name in [*names, *(name for module in modules for name in python_names.public_names(module))]:
+    for name in {*names, *(name for dotted in documented for name in python_names.public_names(dotted))}:
         yield from python_names.items(name)
-    yield from _entry_point_items()
+    for entry in metadata.distribution("moorings").entry_points:
+        entry.load()  # one that is broken fails the snapshot
     yield from command_line.command_items(group)
     yield from cluster_file.items()
     for plugin in metadata.distribution("moorings").entry_points.select(group="pytest11"):
@@ -67,16 +68,6 @@ def _items(tree, modules, names):
     for name, module in sys.modules.items():
         if name.startswith("moorings_") and "." not in name and Path(module.__file__).parent not in packages(Path(tree)):
             raise RuntimeError(f"{name} was imported from {module.__file__}, which is not in the tree's wheel")
-
-
-def _entry_point_items():
-    for entry in metadata.distribution("moorings").entry_points:
-        facts = {}
-        try:
-            entry.load()
-        except (ImportError, AttributeError) as error:
-            facts["error"] = str(error)
-        yield f"entry-point {entry.group} {entry.name}", facts
 
 
 if __name__ == "__main__":

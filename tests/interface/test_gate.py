@@ -1,56 +1,31 @@
-"""The gate: this tree offers everything that the released commits did."""
+"""The gate: what the manual of the last release names still works, or the changelog has its upgrade step."""
 
-import re
 import subprocess
 
 import pytest
 from packaging.version import Version
 
 from moorings_core.base.release import VERSION
-from tests.interface import comparison, snapshot
-from tests.interface.accepted import ACCEPTED
-from tests.interface.releases import RECORDS, RELEASES, released_names
-
-each_release = pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.commit)
+from tests.interface import comparison, manual, snapshot, upgrade_steps
+from tests.interface.releases import LAST, RECORD
 
 
-@pytest.fixture(scope="module")
-def current():
-    return snapshot.take(snapshot.ROOT, names=released_names())
+def test_every_break_has_an_upgrade_step():
+    # Taking the snapshot also fails if today's manual shows a name that does not exist.
+    current = snapshot.take(snapshot.ROOT, documented=manual.python_names(snapshot.ROOT), names=LAST.python_names())
+    named = upgrade_steps.named_in((snapshot.ROOT / "CHANGELOG.md").read_text(), VERSION)
+    if breaks := upgrade_steps.unexplained(comparison.breaks(LAST.interface(), current), named):
+        lines = [f"{each} (name it as `{upgrade_steps.spellings(each.item)[0]}`)" for each in breaks]
+        advice = f"undo these breaks of {LAST.version}, or give their steps under '{upgrade_steps.HEADING}' in CHANGELOG.md:"
+        pytest.fail("\n".join([advice, *lines]), pytrace=False)
 
 
-@each_release
-def test_the_released_interface_is_kept(release, current):
-    breaks = set(comparison.breaks(release.interface(), current))
-    accepted = ACCEPTED.get(release.commit, set())
-    if unexpected := sorted(breaks - accepted):
-        pytest.fail("\n".join([f"programs written for {release.commit} would break (see CONTRIBUTING.md):", *unexpected]), pytrace=False)
-    assert accepted - breaks == set(), "these no longer occur: remove them from accepted.py"
-
-
-@each_release
-def test_the_tree_has_a_later_version(release):
-    assert Version(VERSION) > Version(release.version), "`moorings upgrade plan` could not tell this tree from that release"
-
-
-def test_every_record_is_in_the_gate():
-    assert set(RECORDS.iterdir()) == {release.file for release in RELEASES}
-
-
-def comparable_lines(record):
-    """Leave out the signatures of two classes of the standard library, which differ between versions of Python."""
-    foreign = ('"python moorings_labs.host.doctor:Path"', '"python moorings_labs.host.doctor:ThreadPoolExecutor"')
-    return [line.partition('"signature"')[0] if line.startswith(foreign) else line for line in record.splitlines()]
+def test_the_tree_has_a_later_version():
+    assert Version(VERSION) > Version(LAST.version), "`moorings upgrade plan` could not tell this tree from that release"
 
 
 @pytest.mark.long
-@each_release
-def test_the_record_matches_the_commit_and_covers_its_documentation(release):
-    if subprocess.run(["git", "cat-file", "-e", f"{release.commit}^{{commit}}"], cwd=snapshot.ROOT, capture_output=True).returncode:
+def test_the_record_matches_the_commit():
+    if subprocess.run(["git", "cat-file", "-e", f"{LAST.commit}^{{commit}}"], cwd=snapshot.ROOT, capture_output=True).returncode:
         pytest.skip("needs the repository's history: git fetch --unshallow")
-    assert comparable_lines(release.record_from_history()) == comparable_lines(release.file.read_text())
-
-    pages = subprocess.check_output(["git", "grep", "-h", "moorings_", release.commit, "--", "*.md"], cwd=snapshot.ROOT, text=True)
-    documented = set(re.findall(r"moorings_[a-z]+(?:\.\w+)+", pages.replace(" import ", ".")))
-    recorded = {item.removeprefix("python ").replace(":", ".").rstrip(".") for item in release.interface()}
-    assert documented and documented - recorded == set()
+    assert LAST.record_from_history().splitlines() == RECORD.read_text().splitlines()

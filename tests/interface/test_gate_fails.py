@@ -5,8 +5,8 @@ from dataclasses import replace
 
 import pytest
 
-from tests.interface import comparison, snapshot
-from tests.interface.releases import RELEASES, released_names
+from tests.interface import comparison, manual, snapshot, upgrade_steps
+from tests.interface.releases import LAST
 
 BUILDERS = "testing/moorings_testing/builders.py"
 CLUSTER = "labs/moorings_labs/cluster.py"
@@ -18,18 +18,18 @@ FLAG = "next(p for p in {}.params if p.name == '{}')".format
 
 # The expected report, a file, and the code that is appended to it.
 APPENDED = [
-    ("moorings_labs.engine:: can't be imported", "labs/moorings_labs/_released/engine.py", "from moorings_labs import absent"),
-    ("moorings_labs.pools:LAST: can't be imported", "labs/moorings_labs/networking/load_balancer_pool.py", "del LAST"),
+    ("trace_generator:: can't be imported", "core/moorings_core/capacity/trace_generator.py", "from moorings_core import absent"),
+    ("traffic:Traffic: can't be imported", "labs/moorings_labs/instruments/loads/traffic.py", "del Traffic"),
     ("moorings_cni.backend:Backend.__call__: removed", "cni/moorings_cni/backend.py", "del Backend.__call__"),
-    ("moorings_testing:pod: parameter was removed: name", BUILDERS, "def pod(): ..."),
-    ("moorings_testing:node: kind was 'function', is 'value'", BUILDERS, "node = 1"),
+    ("moorings_testing.builders:pod: parameter was removed: name", BUILDERS, "def pod(): ..."),
+    ("moorings_testing.builders:node: kind was 'function', is 'value'", BUILDERS, "node = 1"),
     ("Cluster.pod_ip: removed", CLUSTER, "del Cluster.pod_ip"),
     ("Cluster.apply: positional parameter was moved: text", CLUSTER, "Cluster.apply = lambda self, namespace, text: 0"),
     ("Cluster.wait_for: parameter is now required: timeout", CLUSTER, "Cluster.wait_for.__defaults__ = ()"),
     ("Cluster.node: parameter default was changed: check", CLUSTER, "Cluster.node.__wrapped__.__kwdefaults__['check'] = False"),
     ("Cluster.kubectl_command: parameter was added as required: user", CLUSTER, "Cluster.kubectl_command = lambda self, user: 0"),
     ("Cluster.get: kind was 'function', is 'async function'", CLUSTER, "async def _get(self, *words): ...\nCluster.get = _get"),
-    ("lab:NoSuchLab: bases was", "labs/moorings_labs/lab.py", "class NoSuchLab(Exception): ..."),
+    ("cluster:WaitTimeout: bases was", CLUSTER, "class WaitTimeout(Exception): ..."),
     ("store:Compacted.oldest: removed", "core/moorings_core/ports/store.py", "Compacted.__init__ = lambda self, revision, oldest: None"),
     ("WatchEvent: length was 3, is 4", "core/moorings_core/ports/client.py", "WatchEvent._fields += ('more',)"),
     ("pytest fixture namespace: removed", PLUGIN, "def namespace(lab): ..."),
@@ -48,19 +48,17 @@ APPENDED = [
     ("file .server.run[]: enum was", FILE, f"{SERVER}['properties']['run']['items']['enum'].remove('api')"),
     ("file .server: type was", FILE, f"{SERVER}['type'] = 'object'"),
     ("file .server: required was None", FILE, f"{SERVER}['required'] = ['port']"),
-    ("backend storage btrfs poolSize: removed", "csi/moorings_csi/parameters.py", "BTRFS = Declaration()"),
+    (
+        "backend storage btrfs poolSize: removed",
+        "csi/moorings_csi/parameters.py",
+        "BTRFS = replace(BTRFS, parameters=())",
+    ),
 ]
 # The expected report, a text of pyproject.toml, and its replacement.
 REPLACED = [
-    (
-        "moorings.store.parameters sqlite: removed",
-        'sqlite = "moorings_core.kubernetes.store.parameters',
-        'lite = "moorings_core.kubernetes.store.parameters',
-    ),
-    ("moorings.cloud none: can't be imported", '"moorings_cloud.none"', '"moorings_cloud.absent"'),
+    ("backend store sqlite: removed", '"store.sqlite" =', '"store.lite" ='),
     ("extra aws: removed", "\naws = [", "\namazon = ["),
 ]
-REMOVED = "moorings_labs.nodes:: can't be imported"
 
 
 @pytest.fixture(scope="module")
@@ -68,7 +66,6 @@ def report(tmp_path_factory):
     tree = tmp_path_factory.mktemp("tree")
     for package in snapshot.packages(snapshot.ROOT):
         shutil.copytree(package, tree / package.relative_to(snapshot.ROOT), ignore=shutil.ignore_patterns("*.pyc.*"))
-    (tree / "labs/moorings_labs/_released/nodes.py").unlink()
     for _, file, code in APPENDED:
         with (tree / file).open("a") as source:
             source.write(f"\n{code}\n")
@@ -76,12 +73,12 @@ def report(tmp_path_factory):
     for _, old, new in REPLACED:
         pyproject = pyproject.replace(old, new)
     (tree / "pyproject.toml").write_text(pyproject)
-    broken = snapshot.take(tree, names=released_names())
+    broken = snapshot.take(tree, names=LAST.python_names())
     shutil.rmtree(tree)
-    return [line for release in RELEASES for line in comparison.breaks(release.interface(), broken)]
+    return [str(each) for each in comparison.breaks(LAST.interface(), broken)]
 
 
-@pytest.mark.parametrize("expected", [REMOVED, *(case[0] for case in APPENDED + REPLACED)])
+@pytest.mark.parametrize("expected", [case[0] for case in APPENDED + REPLACED])
 def test_a_break_is_reported(report, expected):
     assert any(expected in line for line in report)
 
@@ -92,11 +89,63 @@ def test_additions_are_no_breaks():
     assert comparison.breaks(old, new) == []
 
 
-def test_a_changed_or_missing_record_is_an_error():
+def test_what_goes_with_its_parent_is_one_break():
+    old = {
+        item: {} for item in ("cli moorings up", "cli moorings up -f", "cli moorings upgrade", "python a:", "python a:B", "python a:B.c")
+    }
+    assert [each.item for each in comparison.breaks(old, {})] == ["cli moorings up", "cli moorings upgrade", "python a:"]
+
+
+CHANGELOG = """# Changelog
+
+## 0.6.0
+
+### Breaking changes
+
+- Instead of `Cluster.pod_ip`, `moorings up --wait`, `--keep` and `server.port`, use something else with `moorings down`.
+
+### Features
+
+- `Cluster.apply` is faster.
+
+## 0.5.0
+
+### Breaking changes
+
+- `Cluster.get` has gone.
+"""
+
+
+@pytest.mark.parametrize(
+    ("item", "is_explained"),
+    [
+        ("python moorings_labs.cluster:Cluster.pod_ip", True),
+        ("cli moorings up --wait", True),
+        ("cli moorings volume move --keep", True),
+        ("file .server.port", True),
+        ("cli moorings down --wait", False),
+        ("python moorings_labs.cluster:Cluster", False),
+        ("python moorings_labs.cluster:Cluster.apply", False),
+        ("python moorings_labs.cluster:Cluster.get", False),
+    ],
+)
+def test_a_break_passes_only_with_its_own_step_in_this_version(item, is_explained):
+    breaks = [comparison.Break(item, "removed")]
+    assert upgrade_steps.unexplained(breaks, upgrade_steps.named_in(CHANGELOG, "0.6.0.dev0")) == ([] if is_explained else breaks)
+
+
+def test_only_the_names_that_the_manual_shows_are_guarded(tmp_path):
+    (tmp_path / "docs/guides").mkdir(parents=True)
+    sections = "::: moorings_a.whole\n\n::: moorings_a.part\n    options:\n      members: [One]\n"
+    (tmp_path / "docs/guides/page.md").write_text(f"{sections}\nCall `moorings_b.c.d`.\n\n    from moorings_e.f import g, h\n")
+    (tmp_path / "ARCHITECTURE.md").write_text("`moorings_core.internal`")
+    shown = {"moorings_a.whole", "moorings_a.part.One", "moorings_b.c.d", "moorings_e.f.g", "moorings_e.f.h"}
+    assert set(manual.python_names(tmp_path)) == {*shown, *manual.ABBREVIATED}
+
+
+def test_a_changed_record_is_an_error():
     with pytest.raises(ValueError, match="was changed"):
-        replace(RELEASES[0], checksum=RELEASES[1].checksum).interface()
-    with pytest.raises(FileNotFoundError):
-        replace(RELEASES[0], commit="0000000").interface()
+        replace(LAST, checksum="0" * 16).interface()
 
 
 def test_a_tree_that_cannot_be_read_is_an_error(tmp_path):

@@ -4,8 +4,7 @@ import pytest
 
 from tests.bench.published import END, PAGE, PUBLISHED, README, SWAPS, NotPublishable, with_figures, with_headlines
 from tests.bench.rounds import Comparison, alternate
-from tests.interface.releases import RELEASES
-from tests.upgrades import release
+from tests.interface.releases import LAST
 
 API = next(benchmark for benchmark in PUBLISHED if benchmark.name == "api")
 GETS = Comparison("API GETs", "/s", [2000, 9000, 3000, 4000, 5000], "peer", [1000, 1000, 1500, 2000, 5000])
@@ -45,8 +44,7 @@ def test_a_loss_in_one_round_reaches_the_headline():
 
 def test_figures_name_releases_by_version():
     text = PAGE.read_text() + README.read_text()
-    assert [each.commit for each in RELEASES if each.commit in text] == []
-    assert release.label(release.THIRD) == "release 0.3.0"
+    assert LAST.commit not in text
 
 
 @pytest.mark.parametrize(
