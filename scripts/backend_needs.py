@@ -26,7 +26,7 @@ that are marked.
 def own_needs() -> list[DeclaredNeed]:
     """Return the needs without those of other installed packages, so that the files are the same on every machine."""
     groups = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]["entry-points"]
-    return [declared for declared in all_needs() if declared.backend in groups.get(f"moorings.{declared.port}", ())]
+    return [declared for declared in all_needs() if f"{declared.port}.{declared.backend}" in groups["moorings.backends"]]
 
 
 def cells(need: Need) -> tuple[str, ...]:

@@ -21,7 +21,7 @@ from moorings_core.ports.parameters import Declaration
 
 DESCRIPTIONS = Path(__file__).with_name("cluster_file_fields.txt")
 PROJECT = Path(__file__).parents[1] / "pyproject.toml"
-ENTRY_POINTS = tomllib.loads(PROJECT.read_text(encoding="utf-8"))["project"]["entry-points"]
+BACKENDS = tomllib.loads(PROJECT.read_text(encoding="utf-8"))["project"]["entry-points"]["moorings.backends"]
 PORTS = SECTIONS | {"machines": "provisioner"}
 TYPES = {"string": "text", "integer": "whole number", "number": "number", "boolean": "true or false", "object": "mapping"}
 INTRODUCTION = """\
@@ -95,8 +95,8 @@ def read_descriptions() -> dict[str, Description]:
 
 def declarations(port: str) -> dict[str, Declaration]:
     """Return the declarations of this repository's backends for a port."""
-    targets = ENTRY_POINTS.get(f"moorings.{port}.parameters", {})
-    return {name: pkgutil.resolve_name(targets[name]) for name in sorted(targets)}
+    own = sorted(name for name in BACKENDS if name.startswith(f"{port}."))
+    return {name.partition(".")[2]: pkgutil.resolve_name(BACKENDS[name]) for name in own}
 
 
 def children(path: str, schema: Schema) -> dict[str, Schema]:

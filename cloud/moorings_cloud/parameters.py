@@ -28,8 +28,8 @@ LIBVIRT_BINDING = Need(
     in_image=False,
 )
 """It has no wheel, so hosts get their distribution's package"""
-S3 = Declaration(meaning="backups in a bucket of S3", needs=[AWS_SDK])
-GCS = Declaration(meaning="backups in a bucket of Cloud Storage", needs=[GCE_SDK])
+S3 = Declaration(meaning="backups in a bucket of S3", needs=[AWS_SDK], implementation="moorings_cloud.aws.backups")
+GCS = Declaration(meaning="backups in a bucket of Cloud Storage", needs=[GCE_SDK], implementation="moorings_cloud.gce.backups")
 BACKUP_BUCKET = Parameter(
     "backupBucket",
     parameter_types.TRUE_OR_FALSE,
@@ -111,7 +111,7 @@ def _vendor_capabilities(parameters: Mapping[str, Any]) -> set[Capability]:
     return {Capability.LOAD_BALANCERS, Capability.ROUTES}
 
 
-NONE = Declaration(meaning="no cloud provider", capabilities=always())
+NONE = Declaration(meaning="no cloud provider", capabilities=always(), implementation="moorings_cloud.none")
 METAL = Declaration(
     (
         Parameter(
@@ -150,6 +150,7 @@ METAL = Declaration(
     forecast="moorings_cloud.metal.forecast:forecast",
     node_needs="moorings_cloud.metal.forecast:node_needs",
     address_annotations=(*metal_annotations.ADDRESSES, *metal_annotations.POOL),
+    implementation="moorings_cloud.metal",
 )
 
 
@@ -201,6 +202,7 @@ AWS = Declaration(
     leaves_routes=True,
     address_annotations=[f"{AWS_ANNOTATION}{name}" for name in ("name", "scheme", "internal", "eip-allocations")],
     initializes_nodes=True,
+    implementation="moorings_cloud.aws",
 )
 
 
@@ -234,6 +236,7 @@ AWS_MACHINES = Declaration(
         Parameter("instanceProfile", "name", "an existing instance profile for servers", "one is created", parameter_types.text),
     ),
     meaning="the VPC, role and instances of a cluster on AWS",
+    implementation="moorings_cloud.aws.provisioning",
 )
 
 
@@ -324,6 +327,7 @@ GCE = Declaration(
         "cloud.google.com/network-tier",
     ),
     initializes_nodes=True,
+    implementation="moorings_cloud.gce",
 )
 
 
@@ -365,6 +369,7 @@ GCE_MACHINES = Declaration(
         ),
     ),
     meaning="the network, service account and machines of a cluster on Google Compute Engine",
+    implementation="moorings_cloud.gce.provisioning",
 )
 
 
@@ -414,6 +419,7 @@ LIBVIRT = Declaration(
     node_needs=METAL.node_needs,
     address_annotations=METAL.address_annotations,
     initializes_nodes=True,
+    implementation="moorings_cloud.libvirt",
 )
 LIBVIRT_NETWORK_RANGE = "192.168.124.0/24"
 LIBVIRT_MACHINES = Declaration(
@@ -430,4 +436,5 @@ LIBVIRT_MACHINES = Declaration(
         ),
     ),
     meaning="the network and the virtual machines of a cluster on libvirt",
+    implementation="moorings_cloud.libvirt.provisioning",
 )

@@ -66,7 +66,7 @@ PROBE_IMAGE = Parameter(
     "busybox:1.37",
     parameter_types.text,
 )
-EXTERNAL = Declaration((PROBE_IMAGE,), "another CNI plugin, which you install")
+EXTERNAL = Declaration((PROBE_IMAGE,), "another CNI plugin, which you install", implementation="moorings_cni.external:backend")
 CAPABILITIES = (Capability.NETWORK_POLICIES, Capability.EGRESS_ADDRESSES)
 TRIAL = "moorings_cni.trial:rules"
 COMMON = (
@@ -117,6 +117,7 @@ VXLAN = Declaration(
     filters_pods=True,
     capabilities=always(*CAPABILITIES),
     trial=TRIAL,
+    implementation="moorings_cni.transports.vxlan:backend",
 )
 WIREGUARD_GO = Need(
     "wireguard-go",
@@ -138,6 +139,7 @@ WIREGUARD = Declaration(
     capabilities=always(*CAPABILITIES, Capability.ENCRYPTION),
     trial="moorings_cni.trial:encrypted_rules",
     real_root_for="nftables rules that rewrite headers",  # recent kernels refuse them in a user namespace; see `cleartext_guard`
+    implementation="moorings_cni.transports.wireguard.transport:backend",
 )
 ROUTED = Declaration(
     (
@@ -156,6 +158,7 @@ ROUTED = Declaration(
     capabilities=lambda parameters: (*CAPABILITIES, Capability.ROUTES) if parameters.get("bgp") else CAPABILITIES,
     trial=TRIAL,
     forecast="moorings_cni.bgp_forecast:forecast",
+    implementation="moorings_cni.transports.routed:backend",
 )
 UNDERLAY = Declaration(
     (
@@ -169,4 +172,5 @@ UNDERLAY = Declaration(
     filters_pods=True,
     capabilities=always(*CAPABILITIES),
     trial=TRIAL,
+    implementation="moorings_cni.transports.underlay:backend",
 )

@@ -196,6 +196,7 @@ IMAGE = Declaration(
     volume_traits=partial(room.on_device, topology=NODE),
     needs=[LOOP, *device_needs(FS_TYPES)],
     real_root_for="loop devices",
+    implementation="moorings_csi.backends:image",
 )
 BTRFS = Declaration(
     (*_file_pool(("btrfs",)), *_pool(_not_shared)),
@@ -204,12 +205,14 @@ BTRFS = Declaration(
     volume_traits=lambda _parameters: VolumeTraits(NODE, room=room.of_subvolume),
     needs=[FILE_SYSTEMS["btrfs"], replace(LOOP, when=lambda parameters: parameters.get("poolSize"), purpose="a pool in a file")],
     real_root_for="loop devices",
+    implementation="moorings_csi.backends:btrfs",
 )
 HOSTPATH = Declaration(
     _pool(parameter_types.word_flag),
     meaning="a volume is a directory, whose size is not enforced",
     capabilities=_hostpath_capabilities,
     volume_traits=_hostpath_traits,
+    implementation="moorings_csi.backends:hostpath",
 )
 EXTERNAL = Declaration(
     (
@@ -235,4 +238,5 @@ EXTERNAL = Declaration(
     meaning="any CSI driver's program",
     takes_driver_name=True,
     needs=device_needs(FS_TYPES),
+    implementation="moorings_csi.external",
 )

@@ -91,7 +91,9 @@ def _rule(group: str, resources: list[str], verbs: list[str]) -> Object:
     return {"apiGroups": [group], "resources": resources, "verbs": verbs}
 
 
-NONE = Declaration(meaning="Ingresses and Gateways are left to other controllers", capabilities=always())
+NONE = Declaration(
+    meaning="Ingresses and Gateways are left to other controllers", capabilities=always(), implementation="moorings_gateway.none"
+)
 HAPROXY = Declaration(
     (
         Parameter("nodeSelector", "labels", "the nodes that run the gateway and get its private keys", "all nodes", _texts_by_name),
@@ -153,4 +155,5 @@ HAPROXY = Declaration(
         _rule(GROUP, ["gatewayclasses"], ["create"]),
         _rule(GROUP, [f"{each}/status" for each in WITH_STATUS], ["patch"]),
     ),
+    implementation="moorings_gateway.haproxy",
 )

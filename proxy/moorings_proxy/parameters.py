@@ -29,7 +29,11 @@ SHORT_CUT = Parameter(
 SHARED = (POD_SOCKETS, SHORT_CUT)
 """Every proxy accepts these, because a swap keeps `services.parameters`"""
 NFTABLES = Declaration(
-    SHARED, meaning="nf_tables maps", capabilities=always(Capability.SESSION_HANDOVER), trial="moorings_proxy.trial:nftables_rules"
+    SHARED,
+    meaning="nf_tables maps",
+    capabilities=always(Capability.SESSION_HANDOVER),
+    trial="moorings_proxy.trial:nftables_rules",
+    implementation="moorings_proxy.nftables:backend",
 )
 IPVS = Declaration(
     SHARED,
@@ -38,6 +42,7 @@ IPVS = Declaration(
     capabilities=NFTABLES.capabilities,
     real_root_for="IPVS's netlink interface",
     trial="moorings_proxy.trial:ipvs_rules",
+    implementation="moorings_proxy.ipvs:backend",
 )
 EBPF = Declaration(
     SHARED,
@@ -46,7 +51,8 @@ EBPF = Declaration(
     capabilities=NFTABLES.capabilities,
     real_root_for="BPF programs",
     trial=NFTABLES.trial,
+    implementation="moorings_proxy.ebpf:backend",
 )
-DNS = Declaration(meaning="a DNS server on each node")
-EXTERNAL_PROXY = Declaration(SHARED, meaning="kube-proxy or another proxy that you run")
-EXTERNAL_DNS = Declaration(meaning="CoreDNS or another server that you run")
+DNS = Declaration(meaning="a DNS server on each node", implementation="moorings_proxy.dns")
+EXTERNAL_PROXY = Declaration(SHARED, meaning="kube-proxy or another proxy that you run", implementation="moorings_proxy.external")
+EXTERNAL_DNS = Declaration(meaning="CoreDNS or another server that you run", implementation="moorings_proxy.external")

@@ -24,8 +24,9 @@ def declarations() -> Declarations:
     found = {}
     for section, port in SECTIONS.items():
         names: dict[str, str] = {}
-        for name, target in groups.get(f"moorings.{port}.parameters", {}).items():
-            names.setdefault(target, name)
+        for name, target in groups["moorings.backends"].items():
+            if name.startswith(f"{port}."):
+                names.setdefault(target, name.partition(".")[2])
         found[section] = {name: pkgutil.resolve_name(target) for target, name in names.items()}
     return found
 

@@ -103,6 +103,7 @@ CEPH = Declaration(
     fences=True,
     controller_in_server=True,
     real_root_for="block devices",
+    implementation="moorings_csi.ceph.backend:ceph",
 )
 CEPHFS = Declaration(
     (
@@ -118,4 +119,5 @@ CEPHFS = Declaration(
     csi_driver={"attachRequired": False, "storageCapacity": False, "volumeLifecycleModes": ["Persistent"]},
     takes_driver_name=True,
     real_root_for="mounts of network file systems",
+    implementation="moorings_csi.ceph.backend:cephfs",
 )

@@ -24,12 +24,14 @@ def disks_declaration(
     in_server: bool = False,
     capabilities: Callable[[Mapping[str, Any]], Collection[Capability]] | None = None,
     size_unit: int = room.GIB,
+    implementation: str = "",
 ) -> Declaration:
     """Return the declaration of a storage backend whose volumes are disks of a cloud. of_class: what the cloud makes disks by.
 
     luks_switch: the parameter that turns LUKS on; "" if `of_class` has it, or there is none.
     in_server: the controller runs in the server. That needs an entry point in `moorings.disks.node`, see `ports.disks.NodeDisks`.
     size_unit: the bytes that the cloud rounds sizes up to.
+    implementation: the cloud's `DiskBackend` as "module:attribute".
     """
     types, limit = FS_TYPES, parameter_types.whole(0, 1 << 31)
     own = (
@@ -73,6 +75,7 @@ def disks_declaration(
         volume_traits=partial(room.on_device, topology=ZONE, unit=size_unit),
         needs=device_needs(types, luks_switch),
         real_root_for="block devices",
+        implementation=implementation,
     )
 
 
@@ -126,6 +129,7 @@ GCE = disks_declaration(
     luks_switch=encryption.ENCRYPTED,
     in_server=True,
     capabilities=_gce_capabilities,
+    implementation="moorings_csi.disks.backend:gce",
 )
 AWS = disks_declaration(
     "a volume is an EBS volume",
@@ -160,6 +164,7 @@ AWS = disks_declaration(
     luks_switch="luks",
     in_server=True,
     capabilities=partial(device_capabilities, encrypted_by=("luks", "encrypted")),
+    implementation="moorings_csi.disks.backend:aws",
 )
 LIBVIRT = disks_declaration(
     "a volume is a qcow2 file in a storage pool of the hypervisor",
@@ -177,4 +182,5 @@ LIBVIRT = disks_declaration(
     in_server=True,
     capabilities=device_capabilities,
     size_unit=room.MIB,
+    implementation="moorings_csi.disks.backend:libvirt",
 )

@@ -111,4 +111,5 @@ LVM = Declaration(
     needs=[TOOLS, THIN_TOOLS, *device_needs(FS_TYPES), replace(LOOP, roles=(), purpose="a lab's volume groups")],
     csi_driver={"volumeLifecycleModes": ["Persistent"]},
     real_root_for="block devices",
+    implementation="moorings_csi.backends:lvm",
 )

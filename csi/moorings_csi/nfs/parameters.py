@@ -57,4 +57,5 @@ NFS = Declaration(
     # A volume's root has mode 777, and root_squash would refuse the chown for fsGroup.
     csi_driver={"attachRequired": False, "storageCapacity": False, "volumeLifecycleModes": ["Persistent"], "fsGroupPolicy": "None"},
     real_root_for="mounts of network file systems",
+    implementation="moorings_csi.nfs.backend",
 )

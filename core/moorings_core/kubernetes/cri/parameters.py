@@ -17,4 +17,5 @@ CRI = Declaration(
         ),
     ),
     meaning="containerd or CRI-O by the Container Runtime Interface",
+    implementation="moorings_core.kubernetes.cri.remote_runtime",
 )

@@ -23,8 +23,16 @@ def _transaction(value: Any) -> str:
     return "" if isinstance(value, int) and 1 <= value <= 1000 else f"expected a whole number from 1 to 1000, got {value!r}"
 
 
-SQLITE = Declaration(meaning="a local file on the server; needs no setup", capabilities=always(Capability.DURABILITY))
-MEMORY = Declaration(meaning="in memory, and lost when the server stops; for tests", capabilities=always())
+SQLITE = Declaration(
+    meaning="a local file on the server; needs no setup",
+    capabilities=always(Capability.DURABILITY),
+    implementation="moorings_core.kubernetes.store.sqlite",
+)
+MEMORY = Declaration(
+    meaning="in memory, and lost when the server stops; for tests",
+    capabilities=always(),
+    implementation="moorings_core.kubernetes.store.memory",
+)
 ETCD = Declaration(
     (
         Parameter("endpoints", "list of URLs", "the URLs of all etcd members", "[http://127.0.0.1:2379]", _endpoints),
@@ -42,4 +50,5 @@ ETCD = Declaration(
     ),
     "an etcd cluster, which several servers can share",
     capabilities=always(Capability.DURABILITY),
+    implementation="moorings_core.kubernetes.store.etcd.store",
 )
