@@ -11,7 +11,7 @@ from typing import NamedTuple
 import orjson
 
 from moorings_core.base.limits import MAX_BODY_BYTES, MAX_MANIFEST_BYTES
-from moorings_core.base.text_files import decode, not_utf8
+from moorings_core.base.text_files import decode
 from moorings_core.kubernetes.api.formats import yaml_body
 from moorings_core.ports.objects import Object
 
@@ -47,11 +47,7 @@ def _text(path: Path) -> str:
         data = file.read(MAX_MANIFEST_BYTES + 1)
     if len(data) > MAX_MANIFEST_BYTES:
         raise BadInput(f"{path}: larger than {MAX_MANIFEST_BYTES >> 20} MiB")
-    text, certain = decode(data, str(path))
-    for number, line in enumerate([] if certain else text.split("\n"), 1):
-        if not line.partition("#")[0].isascii():
-            raise not_utf8(str(path), number)
-    return text
+    return decode(data, str(path))
 
 
 def _documents(text: str, file: str) -> Iterator[Manifest]:

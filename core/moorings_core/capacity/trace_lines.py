@@ -2,15 +2,18 @@
 
 import gzip
 import io
+import json
 import zlib
 from collections.abc import Iterator
 from typing import BinaryIO, cast
 
 from moorings_core.base.limits import MAX_TRACE_LINE_LENGTH, MAX_TRACE_LINES
-from moorings_core.base.text_files import HEAD, encoding_of, not_utf8
+from moorings_core.base.text_files import not_utf8
 
 from .errors import BadInput
 
+HEAD = 64
+"""The bytes that tell a file's format and encoding"""
 GZIP = b"\x1f\x8b"
 OTHER_FORMATS = {
     b"PK\x03\x04": "a zip file or a workbook",
@@ -56,8 +59,7 @@ def _as_text(stream: BinaryIO, source: str) -> io.TextIOWrapper:
         head = stream.read(HEAD)
     if other := next((name for start, name in OTHER_FORMATS.items() if head.startswith(start)), ""):
         raise BadInput(f"{source}: this is {other}; a trace is CSV, plain or gzipped")
-    encoding, start = encoding_of(head)
-    return io.TextIOWrapper(io.BufferedReader(_Rejoined(head[start:], stream)), encoding, "surrogateescape")
+    return io.TextIOWrapper(io.BufferedReader(_Rejoined(head, stream)), json.detect_encoding(head), "surrogateescape")
 
 
 def _checked(line: str, number: int, source: str) -> str:

@@ -35,12 +35,11 @@ def read(path: Path) -> str:
         data = file.read(MAX_FILE_BYTES + 1)
     if len(data) > MAX_FILE_BYTES:
         raise ConfigError(str(path), 1, "", f"expected a YAML file of at most {MAX_FILE_BYTES >> 20} MiB")
-    text, certain = text_files.decode(data, str(path))
-    return one_document(text, str(path), certain=certain)
+    return one_document(text_files.decode(data, str(path)), str(path))
 
 
-def one_document(text: str, source: str, *, certain: bool = True) -> str:
-    """Return a text as one document for every YAML reader; certain: whether its encoding is known. Raises ConfigError, UnreadableText."""
+def one_document(text: str, source: str) -> str:
+    """Return a text as one document for every YAML reader. Raises ConfigError."""
     text = text.removeprefix("\ufeff")
     try:
         found = _compose(text)
@@ -53,8 +52,6 @@ def one_document(text: str, source: str, *, certain: bool = True) -> str:
             found = _compose(text)
         except yaml.YAMLError as error:
             raise not_yaml(error, text, source) from None
-    if not certain:
-        _refuse_guesses(found, source)
     return _cut(text, found, source)
 
 
@@ -94,15 +91,5 @@ def _is_empty(node: yaml.Node | None) -> bool:
     return node is None or (isinstance(node, yaml.ScalarNode) and node.value in ("", "~", "null") and node.style is None)
 
 
-def _scalars(nodes: list[yaml.Node]) -> Iterator[yaml.ScalarNode]:
-    return (node for node in distinct(nodes) if isinstance(node, yaml.ScalarNode))
-
-
 def _plain_scalars(nodes: list[yaml.Node]) -> Iterator[yaml.ScalarNode]:
-    return (scalar for scalar in _scalars(nodes) if scalar.style is None)
-
-
-def _refuse_guesses(found: list[yaml.Node], source: str) -> None:
-    lines = [scalar.start_mark.line + 1 for scalar in _scalars(found) if not scalar.value.isascii()]
-    if lines:
-        raise text_files.not_utf8(source, min(lines))
+    return (node for node in distinct(nodes) if isinstance(node, yaml.ScalarNode) and node.style is None)

@@ -32,8 +32,6 @@ def saved(tmp_path, data):
         pytest.param(codecs.BOM_UTF16_BE + FILE.encode("utf-16-be"), id="UTF-16 big endian"),
         pytest.param(FILE.encode("utf-16-le"), id="UTF-16 without a mark"),
         pytest.param(FILE.encode("utf-32"), id="UTF-32"),
-        pytest.param(FILE.encode("latin-1"), id="Latin-1 in a comment"),
-        pytest.param(FILE.replace("Größe", "“Größe” – 5 €").encode("cp1252"), id="Windows-1252 in a comment"),
         pytest.param(FILE.replace("\n", "\r\n").encode(), id="CRLF"),
         pytest.param(FILE.replace("\n", "\r").encode(), id="CR"),
         pytest.param(FILE.replace("\n", "\r\n").encode("utf-16"), id="UTF-16 with CRLF"),
@@ -59,6 +57,8 @@ def test_a_file_has_the_same_meaning_in_every_encoding(tmp_path, data):
     ("data", "line", "words"),
     [
         pytest.param("metadata:\n  name: größe\n".encode("latin-1"), 2, "save the file with the encoding UTF-8", id="Latin-1 in a value"),
+        pytest.param("network: {}\n# 5 €\n".encode("cp1252"), 2, "save the file with the encoding UTF-8", id="Windows-1252 in a comment"),
+        pytest.param(codecs.BOM_UTF8 + b"\n\n\xe9", 3, "not UTF-8", id="a mark that is wrong"),
         pytest.param(b"network:\n\tbackend: routed\n", 2, "indented by a tab", id="tab"),
         pytest.param("network: {podCIDRs: [“10.1.0.0/16”, 10.2.0.0/16}\n".encode(), 1, "typographic quotes", id="typographic quotes"),
         pytest.param(b"network: {}\n---\nkind: Namespace\n", 3, "a second document begins here", id="two documents"),
@@ -74,7 +74,7 @@ def test_a_file_has_the_same_meaning_in_every_encoding(tmp_path, data):
         pytest.param(b"```yaml\nnetwork: {}\n```\n", 1, "this line is Markdown", id="Markdown"),
         pytest.param(b"network: {backend: routed\nservices: {}\n", 2, "begins in line 1", id="open bracket"),
         pytest.param(b"# x\nnetwork: \x07\n", 2, "U+0007", id="control character"),
-        pytest.param(b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR", None, "not a text file", id="an image"),
+        pytest.param(b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR", 1, "not UTF-8", id="an image"),
     ],
 )
 def test_ambiguous_yaml_is_rejected_with_its_line(tmp_path, data, line, words):
@@ -82,7 +82,7 @@ def test_ambiguous_yaml_is_rejected_with_its_line(tmp_path, data, line, words):
     with pytest.raises(MooringsError) as caught:
         load_file(file)
     assert words in str(caught.value)
-    assert str(caught.value).startswith(f"{file}:{line}: " if line else f"{file}: ")
+    assert str(caught.value).startswith(f"{file}:{line}: ")
     assert caught.value.exit_code == 2
 
 

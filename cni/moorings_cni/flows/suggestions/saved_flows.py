@@ -25,7 +25,7 @@ def load(file: IO[bytes], name: str, traffic: Traffic) -> None:
     data = file.read((MAX_MEBIBYTES << 20) + 1)
     if len(data) > MAX_MEBIBYTES << 20:
         raise BadFlows(f"{name} is larger than {MAX_MEBIBYTES} MiB: remove its repeated flows, or watch with --for")
-    text = text_files.decode(data, name).text
+    text = text_files.decode(data, name)
     decoder = json.JSONDecoder()
     position = 0
     while start := VALUE_START.search(text, position):

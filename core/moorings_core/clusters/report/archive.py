@@ -20,7 +20,6 @@ from .redaction import redacted, scrubbed
 from .scrubber import Scrubber
 
 ROOT = "moorings-report"
-DUMPER = getattr(yaml, "CSafeDumper", yaml.SafeDumper)
 
 
 class Report:
@@ -74,7 +73,7 @@ class Report:
 
     def _encode(self, content: object) -> bytes:
         clean = scrubbed(content, self.scrubber)
-        text = clean if isinstance(clean, str) else yaml.dump(clean, Dumper=DUMPER, sort_keys=False)
+        text = clean if isinstance(clean, str) else yaml.dump(clean, Dumper=yaml.CSafeDumper, sort_keys=False)
         return text.encode(errors="replace")
 
 

@@ -364,7 +364,7 @@ def _read(path: Path, limit: int) -> str:
             data = file.read(4 * limit + 5)
     except OSError as error:
         raise BackupError(f"{path} can't be read: {error.strerror}") from error
-    text = text_files.decode(data, str(path)).text.strip() if len(data) <= 4 * limit + 4 else None
+    text = text_files.decode(data, str(path)).strip() if len(data) <= 4 * limit + 4 else None
     if text is None or len(text.encode()) > limit or "\0" in text:
         raise BackupError(f"{path} has to be text of at most {limit} bytes")
     return text

@@ -37,7 +37,7 @@ def test_a_typo_is_answered_with_the_nearest_name(source, suggestion):
         text_of(source)
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "cp1252"])
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
 @pytest.mark.parametrize("paths", ["[a, 'a']", "[&first a, *first]"])
 def test_a_file_is_read_as_up_reads_it(encoding, paths):
     Path("a").touch()
