@@ -19,7 +19,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Unpack
 
-from moorings_core.base import patience
+from moorings_core.base import patience, search_path
 from moorings_core.ports.errors import MooringsError
 
 from . import layout as layouts
@@ -49,8 +49,6 @@ POLL_SECONDS = 0.1
 COMMAND_SECONDS = 90
 MAX_COMMAND_SECONDS = 86400
 _KUBECTL_START_SECONDS = 1
-PROGRAM_MEMBERS = ("kubeconfig", "kubectl", "kubectl_command", "moorings")
-"""A subclass that replaces one of these may reach its cluster in another way, so its `exec`, `node` and `fault` start the programs"""
 
 
 class WaitTimeout(MooringsError):
@@ -58,7 +56,7 @@ class WaitTimeout(MooringsError):
 
 
 class _DeletionTimeout(CommandFailed, WaitTimeout):
-    """Objects were not gone in time. Released programs catch this as either error, depending on the kind."""
+    """Objects were not gone in time. `Cluster.delete` documents both base classes."""
 
 
 def _holds(result: object) -> bool:
@@ -117,7 +115,7 @@ class Cluster:
         """
         from .faults import calls
 
-        return calls.start(self.name, kind, node, options, self.moorings, in_process=self._is_local, failure=CommandFailed)
+        return calls.start(self.name, kind, node, options, self.moorings, failure=CommandFailed)
 
     def kubectl(self, *words: str, stdin: str = "", check: bool = True, timeout: float = 90) -> Done:
         """Run the unmodified kubectl on this lab, and return its `Outcome`.
@@ -238,15 +236,14 @@ class Cluster:
             raise ValueError(f"exec needs a command, and a timeout above 0 and up to {MAX_COMMAND_SECONDS} seconds")
         done = None
         refusal = None
-        if self._is_local and (timeout or name_grammar.parse(pod)):
+        if timeout or name_grammar.parse(pod):
             done = self._exec_on_node(pod, command, namespace, container, stdin, seconds)
-        elif self._is_local and self._has_faults:
+        elif self._has_faults:
             with suppress(LabError, NotStarted):  # kubectl reports it
                 done = self._exec_on_node(pod, command, namespace, container, stdin, seconds)
         if done is None:
             flags = [*(["-c", container] if container else []), *(["-i"] if stdin else [])]
-            limit = {"timeout": timeout} if timeout else {}  # a subclass' kubectl may have another default
-            done = self.kubectl("exec", "-n", namespace, pod, *flags, "--", *command, check=check, stdin=stdin, **limit)
+            done = self.kubectl("exec", "-n", namespace, pod, *flags, "--", *command, check=check, stdin=stdin)
             refusal = outcomes.KUBECTL_REFUSAL
         if check and done.returncode:
             raise CommandFailed(done)
@@ -300,18 +297,24 @@ class Cluster:
         Raises:
             CommandFailed: The command failed, and `check` is true.
             CommandTimeout: The command did not finish in time.
+            ValueError: The command is empty.
         """
         from . import node_entry
+        from .lab import find_lab
 
-        words = ("exec", node, "--", *command)
-        entry = node_entry.words_for(self.name, node) if self._is_local and command and command[0] != "--" else None
-        if entry is None:
-            done = self.moorings(*words, check=check, timeout=timeout)
+        if not command:
+            raise ValueError("node needs a command")
+        title = self._moorings_command("exec", node, "--", *command)
+        environment = outcomes.inherited_environment()
+        try:
+            entry = node_entry.entry_for(find_lab(self.name), node, command, environment | search_path.for_root(environment))
+        except (MooringsError, OSError) as error:
+            done = outcomes.refused(title, error)
         else:
-            done = run([*entry, *command], check=False, timeout=timeout)
+            done = outcomes.run_with(entry.environment, [*entry.enter, "env", "--", *entry.command], check=False, timeout=timeout)
         if check and done.returncode != 0:
-            raise CommandFailed(Done(self._moorings_command(*words), done.returncode, done.stdout, done.stderr))
-        outcomes.warn_unless_started("node", done, None if entry else outcomes.MOORINGS_REFUSAL)
+            raise CommandFailed(Done(title, done.returncode, done.stdout, done.stderr))
+        outcomes.warn_unless_started("node", done, outcomes.MOORINGS_REFUSAL)
         return done.stdout
 
     def capture(self, target: str, filter: str = "", *, interface: str = "", count: int = 0, namespace: str = "default") -> Capture:
@@ -557,10 +560,6 @@ class Cluster:
         with suppress(MooringsError, OSError):  # kubectl reports a missing lab
             return bool(records.active(find_lab(self.name)))
         return False
-
-    @property
-    def _is_local(self) -> bool:
-        return all(getattr(type(self), member) is getattr(Cluster, member) for member in PROGRAM_MEMBERS)
 
     def _moorings_command(self, *words: str) -> list[str]:
         position = words.index("--") if "--" in words else len(words)

@@ -1,24 +1,35 @@
-"""Enters an ordinary node as `moorings exec` does, without the start of another Python."""
+"""Builds the command that runs another one inside a lab's device, for `moorings exec` and `Cluster.node`."""
 
-import os
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
-from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.topology import MAIN_SWITCH
 
-from .egress import settings
+from .egress import node_settings
 from .faults import clocks
-from .lab import find_lab
+from .lab import Lab
 from .node import node_namespaces
 
 
-def words_for(name: str, node: str) -> list[str] | None:
-    """Return the words before a command that run it in a lab's node, or None if that takes `moorings exec`.
+class Entry(NamedTuple):
+    """A command in a device: the words that enter the device, the words to run there, and the environment of both."""
 
-    That is so for other devices, for errors, and where it changes the environment: in open labs, on platforms, without sbin in PATH.
-    """
-    try:
-        lab = find_lab(name)
-        if lab.platform or node not in dict(lab.state.nodes) or settings.load(lab.layout).is_open or "/usr/sbin" not in os.get_exec_path():
-            return None
-        return [*node_namespaces.enter(lab.layout, node), "env", "--", *clocks.command_prefix(lab, node)]
-    except (MooringsError, OSError):
-        return None
+    enter: list[str]
+    command: list[str]
+    environment: dict[str, str]
+
+
+def entry_for(lab: Lab, device: str, words: Sequence[str], environment: Mapping[str, str]) -> Entry:
+    """Return how a caller with this environment runs a command in a node, host, router or switch. Raises LabError."""
+    if device in (MAIN_SWITCH, *lab.state.devices) and device not in dict(lab.state.nodes):
+        from .lifecycle import routers
+
+        enter, command = routers.command_in(lab.layout, lab.topology.device(device), words)
+        return Entry(enter, command, dict(environment))
+    plan = lab.plan(device)
+    if plan.platform:
+        from .like import client
+
+        words, environment = client.prepare_command(plan, words, environment)
+    command = [*clocks.command_prefix(lab, device), *words]
+    return Entry(node_namespaces.enter(lab.layout, device), command, node_settings.with_proxy(lab, environment))

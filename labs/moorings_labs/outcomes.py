@@ -54,14 +54,29 @@ class CommandFailed(MooringsError):
 
 def run(command: list[str], *, stdin: str = "", check: bool = True, timeout: float = 60, env: dict[str, str] | None = None) -> Done:
     """Run a command and return it with its output; it is true if it succeeded. Raises CommandTimeout, and CommandFailed with check."""
+    return run_with(inherited_environment() | (env or {}), command, stdin=stdin, check=check, timeout=timeout)
+
+
+def inherited_environment() -> dict[str, str]:
+    """Return the variables that a command gets, including those that another thread's `lab.inside` has hidden."""
     hidden = {} if is_inside() else MACHINE.variables
+    return {**hidden, **os.environ}
+
+
+def run_with(environment: dict[str, str], command: list[str], *, stdin: str = "", check: bool, timeout: float) -> Done:
+    """Like `run`, with exactly these variables."""
     try:
-        done = patience.run(command, timeout, stdin, env={**hidden, **os.environ, **(env or {})})
+        done = patience.run(command, timeout, stdin, env=environment)
     except subprocess.TimeoutExpired as error:
         raise CommandTimeout(command, timeout, error.stdout, error.stderr) from None
     if check and done.returncode != 0:
         raise CommandFailed(done)
     return Outcome(done.args, done.returncode, done.stdout, done.stderr)
+
+
+def refused(words: Sequence[str], error: MooringsError | OSError) -> Done:
+    """Return the outcome that a command of moorings would have had with this error."""
+    return Done(list(words), error.exit_code if isinstance(error, MooringsError) else 1, "", f"moorings: {error}\n")
 
 
 def warn_unless_started(method: str, done: subprocess.CompletedProcess[str], refusal: re.Pattern[str] | None) -> None:

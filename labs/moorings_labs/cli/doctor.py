@@ -35,7 +35,7 @@ def doctor_command(output: str, file: Path | None = None) -> None:
     if file:
         checks += cluster_needs.checks(read(file), str(file))
     else:
-        checks += [*doctor.CHECKS, access_check.of(ClusterConfig())]
+        checks += [*doctor.all_checks(), access_check.of(ClusterConfig())]
     checks += doctor.addon_checks()
     findings = [finding.as_common() for finding in doctor.examine(checks)]
     failures = [check for check, finding in zip(checks, findings, strict=True) if finding.verdict is not Verdict.OK]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 
 import click
@@ -28,10 +29,8 @@ def exec_(node_name: str, command: tuple[str, ...], name: str | None, container:
     Example: moorings exec node-1 -- ip route
     """
     from moorings_core.ports.topology import MAIN_SWITCH
-    from moorings_labs.egress import node_settings
-    from moorings_labs.faults import clocks
+    from moorings_labs import node_entry
     from moorings_labs.lab import find_lab
-    from moorings_labs.node import node_namespaces
 
     from . import lab_argument
 
@@ -47,14 +46,7 @@ def exec_(node_name: str, command: tuple[str, ...], name: str | None, container:
             sys.exit(pod_exec.run(target, words))
     if container:
         raise click.UsageError(f"--container is for pods, and {node} is none; put the command's own options after --")
-    if node in (MAIN_SWITCH, *lab.state.devices) and node not in dict(lab.state.nodes):
-        from moorings_labs.lifecycle import routers
-
-        become_inside(*routers.command_in(lab.layout, lab.topology.device(node), words))
-    plan = lab.plan(node)
-    if plan.platform:
-        from moorings_labs.like import client
-
-        words = tuple(client.prepare_command(plan, words))
-    node_settings.adopt_proxy(lab)
-    become_inside(node_namespaces.enter(lab.layout, node), [*clocks.command_prefix(lab, node), *words])
+    entry = node_entry.entry_for(lab, node, words, os.environ)
+    os.environ.clear()
+    os.environ.update(entry.environment)
+    become_inside(entry.enter, entry.command)

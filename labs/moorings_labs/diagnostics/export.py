@@ -84,7 +84,7 @@ async def logs(lab: Lab, target: Path, failure: Failure | None = None) -> list[s
         _captures(lab, target, failure.started if failure else 0, problems)
         with _reported("the timeline", problems):
             _timeline(lab, collections, target, failure, problems)
-        findings = await asyncio.to_thread(doctor.examine, doctor.CHECKS)
+        findings = await asyncio.to_thread(doctor.examine, doctor.all_checks())
         _write(target / "doctor.txt", "".join(f"{f.verdict:8}{f.name}: {f.problem or 'ok'}\n" for f in findings))
     except OSError as error:
         raise NotExported(f"{error.filename or target}: {error.strerror}") from error
@@ -146,11 +146,10 @@ def _copy(files: Iterable[Path], root: Path, target: Path) -> None:
 
 def _objects(collections: objects.Collections, target: Path) -> None:
     short_names = {scene.collection_name(resource): resource.plural for resource in RESOURCES}
-    dumper = getattr(yaml, "CSafeDumper", yaml.SafeDumper)
     for name, items in collections.items():
         file = target / f"{short_names.get(name, name)[:240]}.yaml"
         if items or name in short_names or file.exists():
-            _write(file, yaml.dump_all(items, Dumper=dumper, sort_keys=False))
+            _write(file, yaml.dump_all(items, Dumper=yaml.CSafeDumper, sort_keys=False))
 
 
 def _timeline(lab: Lab, collections: objects.Collections, target: Path, failure: Failure | None, problems: list[str]) -> None:

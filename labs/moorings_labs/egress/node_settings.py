@@ -4,6 +4,7 @@ import asyncio
 import hashlib
 import json
 import os
+from collections.abc import Mapping
 from pathlib import Path
 
 from moorings_core.base import atomic_files
@@ -48,15 +49,14 @@ def _search_domains() -> list[str]:
     return next((words[1:] for words in reversed(lines) if words[:1] in (["search"], ["domain"])), [])
 
 
-def adopt_proxy(lab: Lab) -> None:
-    """Give this process, which is about to enter a node of an open lab, the proxy variables of that node's programs."""
+def with_proxy(lab: Lab, given: Mapping[str, str]) -> dict[str, str]:
+    """Return the environment of a command that enters a node. In an open lab, it has the proxy variables of that node's programs."""
     settings = load(lab.layout)
-    if settings.is_open and http_proxy.is_set(settings.variables):
-        variables = environment(lab, settings)
-        for name in http_proxy.VARIABLES:
-            os.environ.pop(name, None)
-            if value := variables[name]:
-                os.environ[name] = value
+    if not (settings.is_open and http_proxy.is_set(settings.variables)):
+        return dict(given)
+    of_nodes = environment(lab, settings)
+    others = {name: value for name, value in given.items() if name not in http_proxy.VARIABLES}
+    return others | {name: value for name in http_proxy.VARIABLES if (value := of_nodes[name])}
 
 
 def environment(lab: Lab, settings: Settings) -> dict[str, str | None]:

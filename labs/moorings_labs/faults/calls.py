@@ -13,7 +13,7 @@ from moorings_core.kernel.namespaces import call_in, own
 from moorings_core.ports.errors import MooringsError
 from moorings_labs import layout
 from moorings_labs.lab import find_lab
-from moorings_labs.outcomes import run
+from moorings_labs.outcomes import refused, run
 
 from . import cloud, healing, injection, kinds, listing, records, target_names
 from .handle import Fault
@@ -27,20 +27,18 @@ Failure = Callable[[CompletedProcess[str]], Exception]
 Program = Callable[..., CompletedProcess[str]]
 
 
-def start(
-    lab: str, kind: str, target: str, options: Mapping[str, object], moorings: Program, *, in_process: bool, failure: Failure
-) -> Fault:
+def start(lab: str, kind: str, target: str, options: Mapping[str, object], moorings: Program, *, failure: Failure) -> Fault:
     """Return a fault that is in effect. Raises `failure`.
 
     Network faults run in a thread of their own, because the caller's may have a running event loop. `worker` runs the others.
-    The command is left with dry runs, which only print, and with subclasses of `Cluster` that reach their lab through it.
+    A dry run only prints, so it is left to the command.
     """
     given = {"owner": os.getpid()} | {name.replace("-", "_"): value for name, value in options.items() if value is not False}
     given.pop("name", None)  # the flag --name is accepted, but this lab's name overrides it
     words = [target, *(flag(name) if value is True else f"{flag(name)}={value}" for name, value in given.items())]
-    if not in_process or options.get("dry_run"):
-        fault_id = moorings("fault", kind, *words).stdout.strip()
-        return Fault(lab, "" if options.get("dry_run") else fault_id, partial(_end, lab, fault_id, moorings, failure))
+    if options.get("dry_run"):
+        moorings("fault", kind, *words)
+        return Fault(lab, "", lambda: "")
     with _failing_as(failure, lab, [kind, *words]):
         request = build_request(kind, _without_lab(lab, kind, target), given)
         if kinds.KINDS[kind].is_network and not request.options.component:
@@ -48,13 +46,13 @@ def start(
             return Fault(lab, fault_id, partial(_end, lab, fault_id, None, failure))
     done = run([*WORKER, lab, json.dumps(asdict(request))], check=False, timeout=WORKER_SECONDS)
     if done.returncode:
-        raise failure(_failed_command(lab, [kind, *words], done.returncode, done.stderr))
+        raise failure(CompletedProcess(_command(lab, [kind, *words]), done.returncode, "", done.stderr))
     fault_id = done.stdout.strip()
     return Fault(lab, fault_id, partial(_end, lab, fault_id, moorings, failure))
 
 
-def _failed_command(lab: str, words: Sequence[str], code: int, message: str) -> CompletedProcess[str]:
-    return CompletedProcess(["moorings", "fault", *words, "--name", lab], code, "", message)
+def _command(lab: str, words: Sequence[str]) -> list[str]:
+    return ["moorings", "fault", *words, "--name", lab]
 
 
 def _without_lab(lab: str, kind: str, text: str) -> str:
@@ -82,5 +80,4 @@ def _failing_as(failure: Failure, lab: str, words: Sequence[str]) -> Iterator[No
     try:
         yield
     except (MooringsError, OSError) as error:
-        code = error.exit_code if isinstance(error, MooringsError) else 1
-        raise failure(_failed_command(lab, words, code, f"moorings: {error}\n")) from None
+        raise failure(refused(_command(lab, words), error)) from None

@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import partial
 
 from moorings_core.config import load_text
-from moorings_core.config.needs import all_needs, needs_of
+from moorings_core.config.needs import needs_of
 from moorings_core.config.validation import validate
 from moorings_core.kubernetes.simulated_nodes.stage_loading import load_stages
 from moorings_core.ports.cluster import ClusterConfig
@@ -29,7 +29,9 @@ def checks(text: str, source: str) -> list[doctor.Check]:
     config = load_text(text, source)
     names = set(_needed_names(config))
     rules = doctor.rules_check(config)
-    general = [rules if check.name == rules.name else replace(check, needed=check.needed or check.name in names) for check in doctor.CHECKS]
+    general = [
+        rules if check.name == rules.name else replace(check, needed=check.needed or check.name in names) for check in doctor.all_checks()
+    ]
     return [
         *general,
         access_check.of(config),
@@ -74,15 +76,3 @@ def refusal(text: str, source: str) -> str:
         is_for_rights = os.geteuid() == 0 and "can't work here" in str(error)
         return (is_for_rights and doctor.lacking_rights()) or "; ".join(str(error).splitlines())
     return ""
-
-
-def _checks_by_backend() -> dict[str, tuple[str, ...]]:
-    names: dict[str, dict[str, None]] = {}
-    for _, backend, need in all_needs():
-        if need.when is None:
-            names.setdefault(backend, {})[need.name] = None
-    return {backend: tuple(checks) for backend, checks in names.items()}
-
-
-# For scripts of release 700cb9c1.
-BACKEND_CHECKS = _checks_by_backend()

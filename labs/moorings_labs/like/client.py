@@ -2,7 +2,7 @@
 
 import os
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from ipaddress import ip_address, ip_network
 from pathlib import Path
 
@@ -43,27 +43,16 @@ def inside(path: str) -> str:
     return os.path.abspath(f"{HOME}{path[1:]}" if path.startswith("~/") else path)
 
 
-def prepare_command(plan: NodePlan, words: Sequence[str]) -> list[str]:
-    """Drop this process' credentials, and return the command to run on a platform's machine.
+def prepare_command(plan: NodePlan, words: Sequence[str], given: Mapping[str, str]) -> tuple[list[str], dict[str, str]]:
+    """Return the command to run on a platform's machine, and its environment, which lacks the caller's credentials.
 
     On the client it finds moorings and kubectl, and starts in the caller's directory.
     """
-    environment = platform_environment.inherited(os.environ) | (plan.environment or {})
+    environment = platform_environment.inherited(given) | (plan.environment or {})
     if plan.is_bare:
         environment["HOME"] = HOME
-    os.environ.clear()
-    os.environ.update(environment)
     if plan.node.name != CLIENT:
-        return ["env", f"PATH={seed.PATH}", *words] if plan.is_bare else list(words)
+        return ["env", f"PATH={seed.PATH}", *words] if plan.is_bare else list(words), environment
     path = os.pathsep.join((str(Path(sys.executable).parent), environment["PATH"], seed.PATH))
-    return [
-        "env",
-        f"PATH={path}",
-        f"MOORINGS_CHECK_IMAGE={LAB_IMAGE}",
-        f"{REHEARSAL}=1",
-        "sh",
-        "-c",
-        'cd "$0" 2>/dev/null || cd; exec "$@"',
-        os.getcwd(),
-        *words,
-    ]
+    variables = [f"PATH={path}", f"MOORINGS_CHECK_IMAGE={LAB_IMAGE}", f"{REHEARSAL}=1"]
+    return ["env", *variables, "sh", "-c", 'cd "$0" 2>/dev/null || cd; exec "$@"', os.getcwd(), *words], environment

@@ -14,16 +14,6 @@ from .pods_support import config_map, pod
 pytestmark = pytest.mark.lab
 
 
-class WithPrograms(Cluster):
-    def kubectl_command(self):
-        return super().kubectl_command()
-
-
-@pytest.fixture
-def programs(lab):
-    return WithPrograms(lab.name)
-
-
 @contextmanager
 def no_programs():
     with pytest.MonkeyPatch.context() as patch:
@@ -96,10 +86,10 @@ def test_a_deletion_whose_timeout_has_stretched_does_not_await_a_successor(lab, 
     assert "not found" in failure_of(lab.get, "configmap", "held", "-n", namespace)
 
 
-def test_a_command_in_a_node_runs_as_under_moorings_exec(lab, programs):
+def test_a_command_in_a_node_runs_as_under_moorings_exec(lab):
     script = "hostname; pwd; readlink /proc/self/ns/mnt /proc/self/ns/net /proc/self/ns/pid; echo $PATH; echo refused >&2; exit 7"
     with no_programs():
         assert lab.node("node-2", "hostname") == "node-2\n"
         text = failure_of(lab.node, "node-2", "sh", "-c", script)
-    assert text == failure_of(programs.node, "node-2", "sh", "-c", script)
+    assert text == failure_of(lab.moorings, "exec", "node-2", "--", "sh", "-c", script)
     assert "has no node 'absent'" in failure_of(lab.node, "absent", "true")

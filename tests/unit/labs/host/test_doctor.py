@@ -6,8 +6,7 @@ import socket
 import pytest
 
 from moorings_core.kernel import filesystems
-from moorings_labs.host.doctor import CHECKS, Check, MissingRequirement, examine, link, reflink, require
-from moorings_labs.host.doctor import OPTIONAL as RARE
+from moorings_labs.host.doctor import Check, MissingRequirement, all_checks, examine, link, reflink, require
 
 GOOD = Check("good", lambda: "", "nothing")
 NEEDED = Check("bad", lambda: "the thing is not there (apt-get install thing)", "pods", needed=True)
@@ -40,12 +39,12 @@ def test_missing_reflink_support_is_reported_with_advice(tmp_path, monkeypatch):
 
 
 def test_what_storage_needs_is_looked_for():
-    names = {check.name for check in CHECKS}
+    names = {check.name for check in all_checks()}
     assert {"loop", "ext4", "xfs", "btrfs", "reflink"} <= names
 
 
 def test_sctp_is_missing_where_no_socket_of_it_can_be_had(monkeypatch):
-    check = next(check for check in RARE if check.name == "sctp")
+    check = next(check for check in all_checks() if check.name == "sctp")
 
     def no_socket(*_):
         raise OSError(93, "Protocol not supported")
@@ -64,6 +63,6 @@ def test_a_program_that_is_missing_is_not_said_to_be_a_lack_of_the_kernel(monkey
     (tmp_path / "unshare").symlink_to(shutil.which("unshare"))
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.setattr("moorings_core.base.programs.SEARCH", str(tmp_path))
-    (nftables,) = [check for check in CHECKS if check.name == "nf_tables"]
+    (nftables,) = [check for check in all_checks() if check.name == "nf_tables"]
     assert nftables.probe() == "nft is not installed (apt-get install nftables)"
     assert link("veth") == "ip is not installed (apt-get install iproute2)"
