@@ -15,10 +15,10 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from moorings_core.base.entry_points import version
 from moorings_core.base.log import get_logger
 from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.base.protos.services import CONTROLLER, GROUP_CONTROLLER, IDENTITY, INVENTORY, NODE
+from moorings_core.base.release import VERSION
 from moorings_core.base.values.quantity import to_int
 from moorings_core.kernel import io_limits
 from moorings_core.ports.node import NodeContext
@@ -180,7 +180,7 @@ def _services(options: DriverOptions, ledger: Ledger, locks: VolumeLocks) -> lis
     segments = {} if is_shared(given) else {f"topology.{options.name}/node": options.node}
     topology = csi.Topology(segments=segments)
     place = DriverTopology(options.node, topology, features)
-    identity = Identity(options.name, version("moorings"), role, features, ledger.pool.default_fs_type(), constrained=bool(segments))
+    identity = Identity(options.name, VERSION, role, features, ledger.pool.default_fs_type(), constrained=bool(segments))
     services: list[Service] = [(IDENTITY, identity)]
     if role != "node":
         services.append((CONTROLLER, SnapshottingController(volumes, snapshots, locks, place)))

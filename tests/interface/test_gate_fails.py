@@ -137,7 +137,7 @@ def test_a_break_passes_only_with_its_own_step_in_this_version(item, is_explaine
 def test_only_the_names_that_the_manual_shows_are_guarded(tmp_path):
     (tmp_path / "docs/guides").mkdir(parents=True)
     sections = "::: moorings_a.whole\n\n::: moorings_a.part\n    options:\n      members: [One]\n"
-    (tmp_path / "docs/guides/page.md").write_text(f"{sections}\nCall `moorings_b.c.d`.\n\n    from moorings_e.f import g, h\n")
+    (tmp_path / "docs" / "guides" / "page.md").write_text(f"{sections}\nCall `moorings_b.c.d`.\n\n    from moorings_e.f import g, h\n")
     (tmp_path / "ARCHITECTURE.md").write_text("`moorings_core.internal`")
     shown = {"moorings_a.whole", "moorings_a.part.One", "moorings_b.c.d", "moorings_e.f.g", "moorings_e.f.h"}
     assert set(manual.python_names(tmp_path)) == {*shown, *manual.ABBREVIATED}

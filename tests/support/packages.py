@@ -5,7 +5,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from moorings_core.config import backends
+from moorings_core.base import entry_points as registry
 
 EXTENDING = Path(__file__).parents[2] / "docs/guides/extending.md"
 
@@ -32,11 +32,16 @@ def importable(site: Path) -> Iterator[None]:
     """Let this process find the packages in a directory."""
     names = {path.stem for path in site.glob("*.py")}
     sys.path.insert(0, str(site))
-    backends._all.cache_clear()
+    _forget_entry_points()
     try:
         yield
     finally:
         sys.path.remove(str(site))
         for name in names:
             sys.modules.pop(name, None)
-        backends._all.cache_clear()
+        _forget_entry_points()
+
+
+def _forget_entry_points() -> None:
+    registry._all.cache_clear()
+    registry.entry_points.cache_clear()

@@ -1,56 +1,53 @@
-"""Entry points and versions are found as importlib.metadata finds them, without importing it."""
+"""Backends are found by their entry points."""
 
-import shutil
-import subprocess
-import sys
-from importlib import metadata
+import tomllib
 
 import pytest
 
-from moorings_core.base.entry_points import EntryPoint, entry_points, version
+from moorings_core.base.monitoring.health_topics import Topic, topic_of
+from moorings_core.config.backends import BrokenBackend, UnknownBackend, load
+from moorings_core.config.parameters import SECTIONS, declaration
+from tests.gates.suite import ROOT
 from tests.support.packages import importable, install
 
-ODD = "# comment\r\n[moorings.test]\r\n\r\n plain=odd\r\nnested = odd : Outer.inner [extra]\r\n[other]\r\nplain = odd\r\n"
-MODULE = "class Outer:\n    inner = 7\n"
-
-
-def test_all_installed_entry_points_and_versions_equal_those_of_the_library():
-    known = metadata.entry_points()
-    assert sorted(entry_points("")) == sorted((group, e.name, e.value) for group in known.groups for e in known.select(group=group))
-    assert [version(name) for name in ("moorings", "PyYAML", "pytest-asyncio")] == [
-        metadata.version(name) for name in ("moorings", "PyYAML", "pytest-asyncio")
-    ]
-
-
-@pytest.mark.parametrize("zipped", [False, True])
-def test_modules_nested_attributes_and_extras_are_loaded_also_from_a_zip_file(tmp_path, monkeypatch, zipped):
-    install(tmp_path / "site", "odd", MODULE, ODD)
-    monkeypatch.syspath_prepend(shutil.make_archive(tmp_path / "site", "zip", tmp_path / "site") if zipped else tmp_path / "site")
-    found = {entry.name: entry.load() for entry in entry_points("moorings.test")}
-    del sys.modules["odd"]
-    assert (sorted(found), found["plain"].__name__, found["nested"], version("Odd")) == (["nested", "plain"], "odd", 7, "1.0")
-
-
-def test_of_two_copies_of_a_package_the_first_on_the_path_counts(tmp_path):
-    for name in ("first", "second"):
-        install(tmp_path / name, "twice", "", f"[moorings.test]\n{name} = twice\n")
-    with importable(tmp_path / "second"), importable(tmp_path / "first"):
-        assert entry_points("moorings.test") == [EntryPoint("moorings.test", "first", "twice")]
-
-
-@pytest.mark.slow
-def test_an_agent_imports_no_large_package_that_it_does_not_use():
-    script = """
-import sys, moorings_core.cli.agent
-from moorings_core.config.backends import load
-for backend in ("runtime cri", "network vxlan", "proxy nftables", "storage image", "cloud metal"):
-    load(*backend.split())
-print(*{"email", "zipfile", "html", "numpy", "cryptography"} & set(sys.modules))
+GROUPS = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["entry-points"]
+PACKAGE = """
+from moorings_core.ports.parameters import Declaration
+CRATE = Declaration(implementation="crates")
+nothing = 1
+def create(context, parameters): ...
 """
-    assert subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True).stdout == "\n"
+ENTRY_POINTS = """
+[moorings.backends]
+storage.crate = crates:CRATE
+[moorings.addon]
+wrong = crates:nothing
+missing = crates:missing
+"""
 
 
-def test_an_agent_has_shutil_without_the_libraries_for_archives():
-    code = "import moorings_core.cli as c, sys; c.import_shutil_without_archives(); print('shutil' in sys.modules, 'lzma' in sys.modules)"
-    done = subprocess.run([sys.executable, "-c", f"{code}; import lzma"], capture_output=True, text=True, check=True)
-    assert done.stdout == "True False\n"
+@pytest.fixture
+def crates(tmp_path):
+    install(tmp_path, "crates", PACKAGE, ENTRY_POINTS)
+    with importable(tmp_path):
+        yield
+
+
+def test_built_in_backends_register_as_the_guide_teaches():
+    assert GROUPS.keys().isdisjoint(f"moorings.{port}" for port in (*SECTIONS.values(), "provisioner", "backup"))
+    for key in GROUPS["moorings.backends"]:
+        port, _, name = key.partition(".")
+        assert declaration(port, name).implementation and callable(load(port, name).create), key
+
+
+def test_the_problems_of_a_declared_storage_backend_count_as_storage(crates):
+    assert (topic_of("crate"), topic_of("image"), topic_of("wrong")) == (Topic.STORAGE, Topic.STORAGE, Topic.COMPONENTS)
+
+
+def test_what_is_no_backend_is_named(crates):
+    with pytest.raises(BrokenBackend, match=r"addon backend 'wrong' \(crates:nothing\) has no function create\(context, parameters\)"):
+        load("addon", "wrong")
+    with pytest.raises(BrokenBackend, match=r"backend 'missing' \(crates:missing\) can't be imported: .*no attribute 'missing'"):
+        load("addon", "missing")
+    with pytest.raises(UnknownBackend, match="no addon backend 'other'; installed: missing, wrong"):
+        load("addon", "other")

@@ -57,7 +57,7 @@ def cloud() -> None:
     """
 
 
-for _entry in entry_points("moorings.subcommand.cloud"):
+for _entry in entry_points("moorings.subcommand.cloud").values():
     cloud.add_command(_entry.load())
 
 

@@ -1,4 +1,4 @@
-"""What the backends of clouds have in common as entry points of `moorings.cloud`."""
+"""What the backends of clouds have in common."""
 
 from collections.abc import Mapping
 from typing import Any, Protocol

@@ -17,7 +17,8 @@ from importlib import import_module
 
 import click
 
-from moorings_core.base.entry_points import EntryPoint, entry_points
+from moorings_core.base import search_path
+from moorings_core.base.entry_points import entry_points
 
 BUILT_IN = {
     "server": ("moorings_core.cli.server", "Run the control plane on this machine."),
@@ -58,10 +59,6 @@ HINTS = {
 }
 
 
-def _added() -> dict[str, EntryPoint]:
-    return {entry.name: entry for entry in reversed(entry_points(GROUP)) if entry.group == GROUP}
-
-
 class ExampleFormatter(click.HelpFormatter):
     """Keeps each example on one line, so that it can be pasted. click would break it inside flags and quotes."""
 
@@ -84,21 +81,21 @@ class LazyGroup(click.Group):
 
     def list_commands(self, context: click.Context) -> list[str]:
         """Return the verbs."""
-        return sorted({*BUILT_IN, *_added()})
+        return sorted({*BUILT_IN, *entry_points(GROUP)})
 
     def get_command(self, context: click.Context, name: str) -> click.Command | None:
         """Import and return a verb."""
         if name in BUILT_IN:
             found: click.Command = import_module(BUILT_IN[name][0]).command
             return found
-        entry = _added().get(name)
+        entry = entry_points(GROUP).get(name)
         return entry.load() if entry else None
 
     def format_commands(self, context: click.Context, formatter: click.HelpFormatter) -> None:
         """List the verbs; server and agent, which are heavy, are not imported for that."""
         from . import overview
 
-        added = {name: entry.load() for name, entry in _added().items() if name not in BUILT_IN}
+        added = {name: entry.load() for name, entry in entry_points(GROUP).items() if name not in BUILT_IN}
         summaries = {name: command.get_short_help_str(sys.maxsize) for name, command in added.items() if not command.hidden}
         summaries |= {name: summary for name, (_, summary) in BUILT_IN.items()}
         for title, names in overview.sections(summaries).items():
@@ -187,13 +184,6 @@ def import_shutil_without_archives() -> None:
             del sys.modules[name]
 
 
-def _add_sbin_to_path() -> None:
-    """Let root find nft and mkfs after `su` without `--login`, which keeps the user's PATH (su(1))."""
-    directories = os.get_exec_path()
-    if os.geteuid() == 0 and "/usr/bin" in directories and "/usr/sbin" not in directories:
-        os.environ["PATH"] = os.pathsep.join([*directories, "/usr/local/sbin", "/usr/sbin", "/sbin"])
-
-
 def main() -> None:
     """Run the command line."""
     if sys.argv[1:] and sys.argv[1] in START_THRESHOLDS:
@@ -209,7 +199,7 @@ def run_as_command(work: Callable[[], object]) -> None:
 
     from moorings_core.ports.errors import MooringsError, first_cause
 
-    _add_sbin_to_path()
+    os.environ.update(search_path.for_root(os.environ))
     try:
         try:
             work()

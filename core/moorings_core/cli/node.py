@@ -47,7 +47,8 @@ class LabNodes(Protocol):
 
 
 def _load_labs() -> LabNodes | None:
-    return next((entry.load() for entry in entry_points("moorings.nodes") if entry.name == "lab"), None)
+    entry = entry_points("moorings.nodes").get("lab")
+    return entry.load() if entry else None
 
 
 def _labs() -> LabNodes:

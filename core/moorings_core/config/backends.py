@@ -1,28 +1,25 @@
-"""Backends by name: each port is a group of entry points that any installed package may add to."""
+"""Backends by name: any installed package may add one, by an entry point."""
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Awaitable, Mapping
+from importlib.metadata import EntryPoint
 from typing import TYPE_CHECKING, Any, Literal, overload
 
-from moorings_core.base.entry_points import EntryPoint, entry_points
+from moorings_core.base.entry_points import DECLARED
+from moorings_core.base.entry_points import installed as installed
 from moorings_core.ports.backend import Backend, Component, Preflight
 from moorings_core.ports.errors import MooringsError, reason_of
-from moorings_core.ports.node import NodeContext
-from moorings_core.ports.proxy import ProxyComponent
-from moorings_core.ports.runtime import Runtime, RuntimeContext
-from moorings_core.ports.server import ServerContext
 
 from . import named_paths
 
-if TYPE_CHECKING:  # most agents need neither, and their classes take 20 ms to make
+if TYPE_CHECKING:  # most commands need none of these, and their classes take 40 ms to make
     from moorings_core.ports.disks import Disks
+    from moorings_core.ports.node import NodeContext
+    from moorings_core.ports.proxy import ProxyComponent
+    from moorings_core.ports.runtime import Runtime, RuntimeContext
+    from moorings_core.ports.server import ServerContext
     from moorings_core.ports.store import Store, StoreContext
-
-PREFIX = "moorings."
-DECLARED = f"{PREFIX}backends"
-"""The group in which one entry point, PORT.NAME, stands for a declaration and its backend"""
 
 
 class UnknownBackend(MooringsError):
@@ -39,17 +36,6 @@ class BrokenBackend(MooringsError):
     """What an installed package registered can't be imported, or is no backend."""
 
     exit_code = 2
-
-
-def installed(port: str) -> dict[str, EntryPoint]:
-    """Return the backends of a port ("network", "proxy", "storage", "cloud", "store", "runtime", "dns", "addon", "disks") by name."""
-    declared = {}
-    for entry in _all():
-        if entry.group == DECLARED:
-            its_port, _, name = entry.name.partition(".")
-            if its_port == port.removesuffix(".parameters"):
-                declared[name] = entry
-    return declared | {entry.name: entry for entry in _all() if entry.group == f"{PREFIX}{port}"}
 
 
 def load(port: str, name: str) -> Backend[Any, Any]:
@@ -114,10 +100,4 @@ def _imported(entry: EntryPoint, *, is_declaration: bool) -> Any:
         return target
     if not getattr(target, "implementation", ""):
         raise TypeError(f'an entry point of {DECLARED} has to be a Declaration with implementation="MODULE"')
-    return target if is_declaration else entry._replace(value=target.implementation).load()
-
-
-@functools.cache
-def _all() -> tuple[EntryPoint, ...]:
-    """Return the backends of all ports; cached, since that reads a file of every installed package."""
-    return tuple(entry_points(PREFIX))
+    return target if is_declaration else EntryPoint(entry.name, target.implementation, entry.group).load()

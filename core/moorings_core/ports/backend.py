@@ -1,6 +1,6 @@
 """Every backend is created by a function `create(context, parameters)`.
 
-An entry point of the group `moorings.PORT` names a module, or any other object, that has this function. `context` describes where
+Its `parameters.Declaration` names a module, or any other object, that has this function. `context` describes where
 the backend runs, and `parameters` come from the cluster file. `config.backends.create` calls it:
 
     port                   context                          what is made

@@ -1,6 +1,6 @@
 """The backup port stores the files of scheduled backups.
 
-An entry point of the group `moorings.backup`, named as the scheme of `server.backups.to`, has `create(config) -> BackupTarget`.
+A backend of the port `backup`, named as the scheme of `server.backups.to`, has `create(config) -> BackupTarget`.
 If it also has `create_in_cloud(config, backend, parameters)`, that is called instead, with the cluster's section `cloud`.
 """
 

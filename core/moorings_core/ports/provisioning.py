@@ -1,7 +1,7 @@
 """The provisioning port creates a cluster's network and machines in a cloud, for `moorings cluster` and `moorings apply`.
 
-An entry point of the group `moorings.provisioner`, named as the cloud backend is, names a module with the functions of
-`ProvisionerBackend`. `moorings.provisioner.parameters` declares what `machines.parameters` takes.
+A backend of the port `provisioner`, named as the cloud backend is, is a module with the functions of
+`ProvisionerBackend`. Its declaration says what `machines.parameters` takes.
 
 A provisioner runs on the user's machine with the user's credentials. It knows nothing of SSH or of installing: a machine is a stock
 image with sshd, a user who may use sudo without a password, and that user's public key. Names, the spread over zones and the choice of
@@ -359,7 +359,7 @@ class SupportsTrials(Protocol):
 
 
 class ProvisionerBackend(Protocol):
-    """The module that an entry point of the group `moorings.provisioner` names."""
+    """The module that implements a backend of the port `provisioner`."""
 
     def find_cluster(self, config: ClusterConfig, /) -> str:
         """Return the UID on the resources with this cluster's name, or "" if there are none. Changes nothing.

@@ -10,9 +10,9 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from moorings_core.base.entry_points import version
 from moorings_core.base.log import get_logger
 from moorings_core.base.protos.services import CONTROLLER, GROUP_CONTROLLER, IDENTITY, INVENTORY, NODE
+from moorings_core.base.release import VERSION
 from moorings_core.base.threads import in_thread
 from moorings_core.config.parameters import Use, problems
 from moorings_core.ports.client import Client
@@ -128,7 +128,7 @@ class CephDriver:
         return self._services(shared_node.FEATURES, controller, node)
 
     def _services(self, features: Features, controller: Controller, node: object) -> list[Service]:
-        services: list[Service] = [(IDENTITY, Identity(self.name, version("moorings"), self.role, features, "ext4", constrained=False))]
+        services: list[Service] = [(IDENTITY, Identity(self.name, VERSION, self.role, features, "ext4", constrained=False))]
         services += [(CONTROLLER, controller), (INVENTORY, controller)] if self.role != "node" else []
         services += [(NODE, node)] if self.role != "controller" else []
         return services

@@ -20,7 +20,7 @@ from .luks_volumes import switch_of
 
 @dataclass(frozen=True, slots=True)
 class DiskBackend:
-    """A `ports.backend.Backend` with a `ports.backend.Preflight`. name: of its entry points in moorings.storage and moorings.disks."""
+    """A `ports.backend.Backend` with a `ports.backend.Preflight`. name: of the storage backend, and in moorings.disks."""
 
     name: str
 

@@ -9,9 +9,9 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from moorings_core.base.entry_points import version
 from moorings_core.base.log import get_logger
 from moorings_core.base.protos.services import CONTROLLER, IDENTITY, INVENTORY, NODE
+from moorings_core.base.release import VERSION
 from moorings_core.client.resources import NAMESPACES
 from moorings_core.config import backends
 from moorings_core.ports.client import Client
@@ -98,7 +98,7 @@ class DiskDriver:
 def identity_service(name: str, role: Role, disks: NodeDisks) -> Service:
     """Return the Identity service of a driver for disks."""
     features = volume_request.features(shared="multi_attach" in disks.features)
-    return IDENTITY, Identity(name, version("moorings"), role, features, "ext4", constrained=True)
+    return IDENTITY, Identity(name, VERSION, role, features, "ext4", constrained=True)
 
 
 def name_of(backend: str, parameters: Mapping[str, Any]) -> str:

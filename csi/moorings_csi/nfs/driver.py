@@ -5,9 +5,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from moorings_core.base.entry_points import version
 from moorings_core.base.log import get_logger
 from moorings_core.base.protos.services import CONTROLLER, IDENTITY, INVENTORY, NODE
+from moorings_core.base.release import VERSION
 from moorings_core.base.threads import in_thread
 from moorings_csi.identity import Identity
 from moorings_csi.ledger import Role
@@ -51,7 +51,7 @@ class NfsDriver:
         options = self.parameters.get("mountOptions") or []
         exports = Exports(options.split(",") if isinstance(options, str) else [str(option) for option in options])
         defaults = {name: str(value) for name, value in self.parameters.items() if name in handle.CHECKS}
-        services: list[Service] = [(IDENTITY, Identity(NAME, version("moorings"), self.role, FEATURES, "", constrained=False))]
+        services: list[Service] = [(IDENTITY, Identity(NAME, VERSION, self.role, FEATURES, "", constrained=False))]
         if self.role != "node":
             controller = Controller(exports, defaults, locks)
             services += [(CONTROLLER, controller), (INVENTORY, controller)]

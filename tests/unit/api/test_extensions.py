@@ -10,7 +10,7 @@ from moorings_core.ports.errors import MooringsError
 
 
 def test_an_installation_with_stale_entry_points_is_refused(monkeypatch):
-    monkeypatch.setattr(extensions, "entry_points", lambda prefix: [])
+    monkeypatch.setattr(extensions, "entry_points", lambda group: {})
     extensions.registered.cache_clear()
     with pytest.raises(MooringsError, match="install moorings again"):
         RestStorage(ClusterConfig(), MemoryStore())

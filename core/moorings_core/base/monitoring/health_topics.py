@@ -5,11 +5,10 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable
 from enum import StrEnum
-from functools import cache
 
 from prometheus_client.core import GaugeMetricFamily
 
-from moorings_core.base.entry_points import entry_points
+from moorings_core.base.entry_points import installed
 
 
 class Topic(StrEnum):
@@ -49,14 +48,9 @@ OF_COMPONENT = {
 
 def topic_of(component: str) -> Topic:
     """Return the topic of what a component reports to `problems`."""
-    if component in _storage_backends():
+    if component in installed("storage"):
         return Topic.STORAGE
     return OF_COMPONENT.get(component, Topic.COMPONENTS)
-
-
-@cache
-def _storage_backends() -> frozenset[str]:
-    return frozenset(entry.name for entry in entry_points("moorings.storage"))
 
 
 def problem_counts(topics: Iterable[Topic]) -> GaugeMetricFamily:

@@ -94,7 +94,6 @@ class RouteTracer(Protocol):
 
 async def read_tracer(name: str, client: Client, inventory: Inventory) -> Any:
     """Return a tracer with the objects that it needs. Raises MooringsError."""
-    for entry in entry_points(GROUP):
-        if entry.name == name:
-            return await entry.load()(client, inventory)
+    if entry := entry_points(GROUP).get(name):
+        return await entry.load()(client, inventory)
     raise MooringsError(f"the entry point {name!r} of {GROUP} is missing: install moorings again")

@@ -32,7 +32,7 @@ async def _hold(run: Path) -> None:
     await asyncio.sleep(DELAY_SECONDS)
     try:
         async with asyncio.TaskGroup() as tasks:
-            for entry in entry_points(GROUP):
+            for entry in entry_points(GROUP).values():
                 tasks.create_task(entry.load()(run))
     except Exception:  # they must not keep the agent from starting
         log.exception("protecting the node's pods during the start failed")

@@ -7,8 +7,8 @@ import asyncio
 import threading
 import time
 from collections.abc import Callable
-from importlib.metadata import entry_points
 
+from moorings_core.base.entry_points import entry_points
 from moorings_core.ports.errors import MooringsError
 
 GROUP = "moorings.announcer"
@@ -21,7 +21,7 @@ async def share_address(address: str, advertise: str, bind: str, is_ready: Calla
     """Serve until cancelled. Raises MooringsError, OSError."""
     if bind not in ("", "0.0.0.0", "::"):
         raise MooringsError(f"this server listens only on {bind}, so it can't answer at server.address: start it without --bind")
-    entry = next(iter(entry_points(group=GROUP, name="metal")), None)
+    entry = entry_points(GROUP).get("metal")
     if entry is None:
         raise MooringsError(f"the entry point 'metal' of {GROUP} is missing: install moorings again")
     ready_at = float("-inf")

@@ -172,11 +172,10 @@ class StandaloneNode:
 def apply_removals(name: str, context: NodeContext) -> None:
     """Run one entry point of `ports.cleanup`, if there is one of that name. Blocks. Raises MooringsError, OSError."""
     places = CleanupContext(context.root, context.run, context.cgroup, context.cni or CniDirectories(context.root, context.root))
-    for entry in entry_points(CLEANUPS):
-        if (entry.group, entry.name) == (CLEANUPS, name):
-            for removal in entry.load()(places):
-                removal.apply()
-                log.info("cleaning up", step=removal.description)
+    if entry := entry_points(CLEANUPS).get(name):
+        for removal in entry.load()(places):
+            removal.apply()
+            log.info("cleaning up", step=removal.description)
 
 
 async def serve_node(kubeconfig: Path | None, host: Host, port: NodePort, address: str, registry: CollectorRegistry | None = None) -> None:

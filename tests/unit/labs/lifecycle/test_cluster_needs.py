@@ -53,4 +53,4 @@ def test_a_file_that_up_refuses_fails():
 def test_the_install_command_is_that_of_the_distribution(monkeypatch, release, command):
     monkeypatch.setattr(platform, "freedesktop_os_release", lambda: release)
     monkeypatch.setattr(os, "geteuid", lambda: 1000)
-    assert doctor.install_commands([check for check in doctor.CHECKS if check.name in ("bird", "strace", "sctp")])[0] == command
+    assert doctor.install_commands([check for check in doctor.all_checks() if check.name in ("bird", "strace", "sctp")])[0] == command

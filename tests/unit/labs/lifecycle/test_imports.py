@@ -5,8 +5,8 @@ import sys
 
 IMPORTS = """
 import sys
-from moorings_core.base import entry_points
-entry_points.EntryPoint.load = lambda entry: sys.exit(f"an import loads {entry}")
+from importlib import metadata
+metadata.EntryPoint.load = lambda entry: sys.exit(f"an import loads {entry}")
 import moorings_labs.host.doctor, moorings_labs.lifecycle.lab_lifecycle
 print(*sys.modules)
 """

@@ -44,7 +44,7 @@ class ApiExtension:
 @cache
 def registered() -> Sequence[ApiExtension]:
     """Return the extensions. Raises MooringsError if there are none, because stored kinds would be served without their guards."""
-    extensions = [entry.load() for entry in sorted(entry_points(GROUP)) if entry.group == GROUP]
+    extensions = [entry.load() for _, entry in sorted(entry_points(GROUP).items())]
     if not extensions:
         raise MooringsError(f"the entry points {GROUP} are not installed: install moorings again, or run `make setup` in a clone")
     return extensions
