@@ -29,7 +29,9 @@ def checks(text: str, source: str) -> list[doctor.Check]:
     config = load_text(text, source)
     names = set(_needed_names(config))
     rules = doctor.rules_check(config)
-    general = [rules if check.name == rules.name else replace(check, needed=check.needed or check.name in names) for check in doctor.CHECKS]
+    general = [
+        rules if check.name == rules.name else replace(check, needed=check.needed or check.name in names) for check in doctor.all_checks()
+    ]
     return [
         *general,
         access_check.of(config),
