@@ -59,13 +59,13 @@ class Client:
 def main() -> None:
     """Measure and print."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--release", action="store_true", help=f"compare with release {release.LATEST}")
+    parser.add_argument("--release", action="store_true", help=f"compare with {release.LABEL}")
     given = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder, moorings(Path(folder, "ours"), lab=PROFILE) as ours:
         if given.release:
-            python = release.python(release.LATEST)
+            python = release.python()
             with moorings(Path(folder, "theirs"), lab=PROFILE, python=python) as theirs:
-                _measure(ours, theirs, release.label(release.LATEST), gets_budget=">= 0.9 x", creates_budget=">= 0.9 x")
+                _measure(ours, theirs, release.LABEL, gets_budget=">= 0.9 x", creates_budget=">= 0.9 x")
         else:
             with upstream(Path(folder, "theirs"), api_only=True) as theirs:
                 _measure(ours, theirs, "kube-apiserver with etcd", gets_budget=">= 3 x", creates_budget=">= 2 x")

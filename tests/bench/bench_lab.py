@@ -26,7 +26,7 @@ from . import bench_pods
 from .bench_lab_start import cpu_of_cgroup, cpu_of_commands
 from .rounds import alternate, compare
 
-PEER = release.label(release.LATEST)
+PEER = release.LABEL
 SERVE = "echo here > /index.html; exec httpd -f -p 80 -h /"
 SERIAL_PODS = 5
 FIGURES = (
@@ -53,7 +53,7 @@ class Round:
 
 def main() -> None:
     """Measure and print."""
-    environments = {"moorings": Path(sys.prefix), PEER: release.install(release.LATEST)}
+    environments = {"moorings": Path(sys.prefix), PEER: release.install()}
     sides = {side: partial(measure, release.command(environment)) for side, environment in environments.items()}
     alternate(sides, rounds=1)
     own, other = alternate(sides).values()

@@ -21,7 +21,7 @@ from tests.upgrades import release
 from .report import figure
 
 ROUNDS = 7
-RELEASED = f"default lab of {release.LATEST}"
+RELEASED = f"default lab of {release.LABEL}"
 BUDGETS = {"default lab": "<= 1", "two racks": "<= 3"}
 
 
@@ -36,7 +36,7 @@ def main() -> None:
     """Measure and print. The first round is left out: it fills the caches of images and bytecode."""
     ours = release.command(Path(sys.prefix))
     labs = {
-        RELEASED: (release.command(release.install(release.LATEST)), []),
+        RELEASED: (release.command(release.install()), []),
         "default lab": (ours, []),
         "two racks": (ours, ["-f", "two-racks"]),
     }

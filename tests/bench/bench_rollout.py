@@ -23,7 +23,7 @@ from .bench_replicas import control_plane, kwok_node
 from .replica_load import User
 from .rounds import alternate, compare
 
-PEER = release.label(release.LATEST)
+PEER = release.LABEL
 LIMIT_SECONDS = 1800
 
 
@@ -41,7 +41,7 @@ def main() -> None:
     parser.add_argument("--nodes", type=int, default=5000)
     parser.add_argument("--replicas", type=int, default=10_000)
     given = parser.parse_args()
-    pythons = {"moorings": sys.executable, PEER: release.python(release.LATEST)}
+    pythons = {"moorings": sys.executable, PEER: release.python()}
     rounds = alternate({side: partial(measure, given.case, python, given.nodes, given.replicas) for side, python in pythons.items()})
     own = rounds["moorings"]
     other = rounds[PEER]

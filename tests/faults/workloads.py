@@ -15,7 +15,7 @@ lab:
   nodes: [{name: server, roles: [server]}, {count: 3, cpu: 2, memory: 1Gi}]
 """
 CLUSTER_WITH_DISKS = CLUSTER.replace("[server]}", "[server], disk: 1Gi}").replace("memory: 1Gi}", "memory: 1Gi, disk: 2Gi}")
-"""That of the matrix; earlier releases, which other tests start with CLUSTER, have no disks"""
+"""That of the matrix"""
 REPLICAS = 3
 SERVE = "mkdir -p /www && hostname > /www/name && exec httpd -f -p 8080 -h /www"
 

@@ -143,7 +143,7 @@ OWN = (
     _own("samples/cloud-crashes", f"{CLOUD_CRASHES} {AWS_CLUSTER_CRASHES} {GCE_CLUSTER_CRASHES}", f"{CLOUDS} core/clusters"),
     _own("samples/faults", "", f"{NODE} core/server labs/faults", command=FAULTS, parts=FAULT_SAMPLES, is_alone=True),
     _own("samples/harms", "", "core/swaps core/clusters core/component_helpers core/config", command=HARMS, parts=HARM_SAMPLES),
-    _own("samples/upgrades", "", "core core/agent core/server core/store", command="python -m tests.upgrades 0.4.0"),
+    _own("samples/upgrades", "", "core core/agent core/server core/store", command="python -m tests.upgrades"),
 )
 """The suites of `make test-own`: all that need neither QEMU nor a program that scripts/upstream.sh builds"""
 

@@ -5,7 +5,6 @@ import re
 import sqlite3
 import tomllib
 from contextlib import closing
-from itertools import pairwise
 from pathlib import Path
 
 import pytest
@@ -15,7 +14,6 @@ from packaging.version import Version
 from moorings_cni.ipam import Ipam
 from moorings_cni.journal import Journal
 from moorings_core.base import release
-from moorings_core.clusters.upgrades.version_order import is_earlier
 from moorings_core.kubernetes.store.sqlite import SqliteStore
 from moorings_labs import layout
 
@@ -41,14 +39,6 @@ def test_the_version_fits_into_the_kubelets():
     assert re.fullmatch(IDENTIFIERS, release.VERSION)
 
 
-def test_versions_are_ordered_as_pip_orders_them():
-    for earlier, later in pairwise(["0.3.0", "0.4.0.dev0", "0.4.0.dev1", "0.4.0rc1", "0.4.0", "0.10.0"]):
-        assert is_earlier(earlier, later)
-        assert not is_earlier(later, earlier)
-        assert not is_earlier(later, later)
-    assert is_earlier("unknown", "0.1.0")
-
-
 async def test_sqlite(tmp_path):
     await (await SqliteStore.open(tmp_path, {})).close()
     with closing(sqlite3.connect(tmp_path / "moorings.db")) as connection:
@@ -61,15 +51,15 @@ async def test_sqlite(tmp_path):
 @pytest.mark.parametrize(("name", "later"), [("pki", "2\n"), ("csi", "3\n")])
 def test_directories(tmp_path, name, later):
     release.require_directory_format(name, tmp_path)
-    assert (tmp_path / "format").read_text() == "1\n"
+    assert (tmp_path / "format").read_text() == f"{release.FORMATS[name]}\n"
     (tmp_path / "format").write_text(later)
     with pytest.raises(release.UnknownFormat, match="install the release that wrote it"):
         release.require_directory_format(name, tmp_path)
     assert (tmp_path / "format").read_text() == later
 
 
-def test_a_pool_keeps_the_version_that_encryption_gave_it(tmp_path):
-    release.raise_directory_format("csi", tmp_path)
+def test_a_directory_of_an_earlier_format_gets_the_present_version(tmp_path):
+    (tmp_path / "format").write_text("1\n")
     release.require_directory_format("csi", tmp_path)
     assert (tmp_path / "format").read_text() == "2\n"
 
@@ -88,6 +78,6 @@ def test_the_state_of_a_lab(tmp_path, monkeypatch):
     monkeypatch.setenv(layout.ROOT, str(tmp_path))
     layout.State("a", 1, ()).save(layout.Layout("a", 1))
     file = tmp_path / "a/state.json"
-    file.write_text(file.read_text().replace('"format": 1', '"format": 3'))
+    file.write_text(file.read_text().replace('"format": 2', '"format": 3'))
     with pytest.raises(layout.BrokenState, match="the lab format '3'"):
         layout.load("a")

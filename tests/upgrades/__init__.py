@@ -1,1 +1,1 @@
-"""Upgrades and downgrades between each release and the working tree, on a lab at work (`make upgrades`)."""
+"""Upgrades from the last release to the working tree, on a lab at work (`make upgrades`)."""

@@ -1,11 +1,10 @@
-"""`python -m tests.upgrades [RELEASE ...]`, by default from every release.
+"""`python -m tests.upgrades` upgrades a lab of the last release under load, once in each order.
 
-Each step is judged as a cell of the fault matrix: no request to a Service fails, no write is lost, no container restarts.
+Each upgrade is judged as a cell of the fault matrix: no request to a Service fails, no write is lost, no container restarts.
 """
 
 from __future__ import annotations
 
-import argparse
 import sys
 import tempfile
 from collections.abc import Callable
@@ -18,39 +17,37 @@ from tests.e2e.lab import places
 from tests.faults.audit import NODES
 from tests.faults.trial import Trials
 from tests.faults.workloads import CLUSTER
-from tests.interface.releases import RELEASES
+from tests.interface.releases import LAST
 
-from . import clients, release
+from . import clients
 from .linked_lab import lab_of_release, restart, runs_from
 
-SERVER_FIRST, AGENTS_FIRST = ("server", *NODES), (*NODES, "server")
-COMMITS = {each.version: each.commit for each in RELEASES}
+SERVER_FIRST = ("server", *NODES)
+AGENTS_FIRST = (*NODES, "server")
 NEW = Path(sys.prefix)
 FIXED_RATE = 10
 """Requests a second that do not wait for earlier ones; `clients` says why there are so few"""
+Upgrade = Callable[[Cluster, Path, Callable[[], None]], None]
+"""It gets the lab, the directory with the link to its environment, and a function that submits workloads"""
 
 
 def main() -> None:
-    """Print a line for each step; the first that fails ends the run."""
-    parser = argparse.ArgumentParser(prog="python -m tests.upgrades", description="Upgrade and downgrade a lab under load.")
-    parser.add_argument("releases", nargs="*", metavar="RELEASE", help=f"the releases to start from; default: {' '.join(COMMITS)}")
-    versions = parser.parse_args().releases or list(COMMITS)
-    if unknown := [version for version in versions if version not in COMMITS]:
-        parser.error(f"there is no release {', '.join(unknown)}: choose from {', '.join(COMMITS)}")
-    for version in versions:
-        _try_release(version)
+    """Print a line for each upgrade; the first that fails ends the run."""
+    upgrades: dict[str, Upgrade] = {
+        "server first": partial(_restart_in_order, SERVER_FIRST),
+        "agents first": partial(_restart_in_order, AGENTS_FIRST),
+        "by `moorings up`": _up,
+    }
+    for title, upgrade in upgrades.items():
+        print(f"upgrade from {LAST.version}, {title}: {_try_upgrade(upgrade)}", flush=True)
 
 
-def _try_release(version: str) -> None:
-    old = release.install(COMMITS[version])
+def _try_upgrade(upgrade: Upgrade) -> str:
     text = CLUSTER.replace("profile: fast", "profile: default")  # as on hosts: a restart is not the loss of a node
-    with tempfile.TemporaryDirectory() as directory, lab_of_release(Path(directory), text, COMMITS[version]) as lab:
+    with tempfile.TemporaryDirectory() as directory, lab_of_release(Path(directory), text) as lab:
         trials = Trials(lab, rate=FIXED_RATE)
         lab.wait_for("the clients' node serves the Service", partial(clients.is_served, *_way_to_service(lab)))
-        for environment, order in ((NEW, SERVER_FIRST), (old, SERVER_FIRST), (NEW, AGENTS_FIRST), (old, AGENTS_FIRST)):
-            outcome = _judge(lab, trials, partial(_change, lab, Path(directory), environment, order))
-            print(f"{'upgrade from' if environment == NEW else 'downgrade to'} {version}, {order[0]} first: {outcome}", flush=True)
-        print(f"upgrade from {version} by `moorings up`: {_judge(lab, trials, partial(_up, lab))}", flush=True)
+        return _judge(lab, trials, partial(upgrade, lab, Path(directory)))
 
 
 def _way_to_service(lab: Cluster) -> tuple[str, str]:
@@ -65,17 +62,17 @@ def _judge(lab: Cluster, trials: Trials, step: Callable[[Callable[[], None]], No
     return str(replace(outcome, requests=outcome.requests + results[clients.ANSWERED]))
 
 
-def _change(lab: Cluster, directory: Path, environment: Path, order: tuple[str, ...], submit_more: Callable[[], None]) -> None:
-    """Restart the programs in another environment; workloads are submitted, and have to start, while the versions are mixed."""
+def _restart_in_order(order: tuple[str, ...], lab: Cluster, directory: Path, submit_more: Callable[[], None]) -> None:
+    """Restart the programs with the working tree; workloads are submitted, and have to start, while the versions are mixed."""
     for node in order[:2]:
-        restart(lab, directory, node, environment)
+        restart(lab, directory, node, NEW)
     submit_more()
     lab.wait_for("pods start in mixed versions", lambda: "during-mounter" in _running(lab), 90)
     for node in order[2:]:
-        restart(lab, directory, node, environment)
+        restart(lab, directory, node, NEW)
 
 
-def _up(lab: Cluster, submit_more: Callable[[], None]) -> None:
+def _up(lab: Cluster, directory: Path, submit_more: Callable[[], None]) -> None:
     submit_more()
     lab.moorings("up", "--no-merge", timeout=300)
     assert [node for node in SERVER_FIRST if not runs_from(lab, node, NEW)] == []

@@ -11,13 +11,14 @@ from pathlib import Path
 from moorings_labs import layout, pytest_plugin
 from moorings_labs.cluster import Cluster, run
 from moorings_labs.node import node_processes
+from tests.interface.releases import LAST
 
 from . import release
 
 
 @contextmanager
-def lab_of_release(directory: Path, text: str, commit: str = release.COMMIT, *flags: str) -> Iterator[Cluster]:
-    """Yield a lab that the release has made."""
+def lab_of_release(directory: Path, text: str, *flags: str, commit: str = LAST.commit) -> Iterator[Cluster]:
+    """Yield a lab that a release has made."""
     lab, link = Cluster(f"upgrades{os.getpid()}"), directory / "environment"
     link.symlink_to(release.install(commit))
     (directory / "cluster.yaml").write_text(text)

@@ -69,11 +69,10 @@ class LeaseRecords:
     def _changed(self, old: Object | None, new: Object | None) -> None:
         if new is None or not name_of(new).startswith(PREFIX):
             return
-        spec = spec_of(new)
-        holder, seconds = spec.get("holderIdentity"), spec.get("leaseDurationSeconds")
+        holder = spec_of(new).get("holderIdentity")
         if holder == self._node:
             self.left(_service_of(new))
-        elif not holder and seconds == RECORD_SECONDS:
+        elif not holder:
             self._worker.add(_service_of(new))
 
     async def _write(self, key: Key) -> None:

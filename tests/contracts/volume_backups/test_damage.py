@@ -1,4 +1,4 @@
-"""Repositories that have lost data, parts of backups, and backups of the last release."""
+"""Repositories that have lost data, parts of backups, and backups of release 0.3."""
 
 import os
 import subprocess
@@ -98,8 +98,6 @@ def test_a_backup_of_release_0_3_is_restored_and_outlives_retention(jobs, source
     assert jobs.run("seal", None, name="s", members=[new["id"]], keep={"last": 1})["former"] == {"count": 1, "newest": old["id"]}
     assert jobs.restore(old, target).get("done")
     assert describe(target) == describe(source)
-
-    jobs.environment = released
     assert jobs.ids() == [old["id"], new["id"]]
 
 

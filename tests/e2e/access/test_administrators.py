@@ -46,16 +46,11 @@ def test_nodes_but_not_viewers_read_the_cluster_file_s_passwords(own_server):
     assert list(json.loads(own_server.kubectl(*secret, config=node).stdout)["data"]) == [KEY]
 
 
-def test_passwords_move_to_the_secret_once_every_agent_reads_it(own_server):
+def test_passwords_move_to_the_secret_whatever_the_nodes_declare(own_server):
     own_server.start()
-    for name in ("n1", "n2"):
-        own_server.apply({"apiVersion": "v1", "kind": "Node", "metadata": {"name": name}})
+    own_server.apply({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "n1"}})
     text = {"data": {"cluster.yaml": yaml.safe_dump({"network": NETWORK})}}
     own_server.kubectl("patch", "configmap", "moorings", "-n", "kube-system", "--type=merge", "-p", json.dumps(text))
-    own_server.kubectl("annotate", "node", "n1", "moorings.dev/reads-passwords=true")
-    own_server.wait_for("the server says what it waits for", lambda: "passwords stay in the ConfigMap" in own_server.log)
-    assert "spring-tide" in cluster_file(own_server), "the agent of n2 reads nothing else"
-    own_server.kubectl("annotate", "node", "n2", "moorings.dev/reads-passwords=true")
     own_server.wait_for("the ConfigMap has none", lambda: "spring-tide" not in cluster_file(own_server))
     assert list(own_server.get("secret", "moorings", "-n", "kube-system")["data"]) == [KEY]
 

@@ -1,6 +1,5 @@
 """Faults reach a share of a workload's pods, one container, one volume, one file or one clock, and nothing beside."""
 
-import json
 import shutil
 import time
 from itertools import combinations
@@ -9,7 +8,6 @@ import pytest
 
 from moorings_labs import endpoints
 from moorings_labs.cluster import CommandFailed, run
-from moorings_labs.faults import records
 from moorings_labs.host import cgroups
 from moorings_labs.lab import find_lab
 from moorings_labs.pytest_plugin import temporary_lab
@@ -106,8 +104,6 @@ def test_a_side_keeps_the_successor_of_its_pod_and_takes_no_other(lab):
         lab.wait_for("the successor is cut off", lambda: is_cut(lab, "db-0", "db-1"))
         assert reaches(lab, "db-1", "db-2") and reaches(lab, "client", "db-0")
     assert {pod.name for pod in fault.record.pods} == {"default/db-0"}
-    notes = json.loads((find_lab(lab.name).layout.root / f"faults/ended/{fault.id}.json").read_text())["notes"]
-    assert tuple(notes["later_options"]) == records.LATER_OPTIONS, "release 0.4.0 has to read it"
 
 
 def test_a_replica_that_was_down_has_kept_its_number_and_joins_the_rest(lab):

@@ -219,7 +219,7 @@ async def test_agents_keep_the_controller_until_the_server_reaches_the_cloud(clo
     await cloud.agents.until(cloud.is_empty)
 
 
-async def test_another_server_goes_on_and_after_a_downgrade_the_agents_do(cloud):
+async def test_another_server_goes_on_and_without_its_annotations_the_agents_do(cloud):
     await cloud.declare()
     first = cloud.server("first")
     await cloud.node("a")

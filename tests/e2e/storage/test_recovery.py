@@ -7,13 +7,11 @@ from pathlib import Path
 import grpc
 import pytest
 
-from moorings_core.base.component_helpers.snapshot_classes import support_annotation
 from moorings_core.client.resources import CSI_NODES
 from moorings_core.kernel import filesystems, mounts
 from moorings_core.ports.storage import DEAD_VOLUME
 from moorings_csi.ceph.freeze_node import NodeFreezer
 from moorings_csi.ceph.group_controller import Freeze
-from moorings_csi.errors import InvalidRequest
 from moorings_testing.waiting import until
 
 from .driver_process import DriverProcess, mount_capability
@@ -112,9 +110,6 @@ async def test_a_node_thaws_by_itself_and_says_so_when_the_controller_is_late(po
         await asyncio.to_thread((volume.target / "file").write_text, "blocks until the thaw")
 
     await api.client.create(CSI_NODES, {"metadata": {"name": "a"}, "spec": {"drivers": []}})
-    with pytest.raises(InvalidRequest, match="too old"):
-        await Freeze(api.client, "d", {"a": ["image"]}, 0.5).around(write)
-    await api.client.patch(CSI_NODES, "a", "", {"metadata": {"annotations": {support_annotation("d"): "none"}}})
     node = asyncio.create_task(NodeFreezer(api.client, "d", "a", lambda image: str(volume.staging)).run())
     try:
         assert "longer than 0.5 s" in await Freeze(api.client, "d", {"a": ["image"]}, 0.5).around(write)

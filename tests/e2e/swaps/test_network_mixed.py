@@ -1,4 +1,4 @@
-"""Network swaps while one node still runs the agent of the second release."""
+"""Network swaps while one node still runs the agent of the last release."""
 
 import sys
 from pathlib import Path
@@ -8,9 +8,9 @@ import pytest
 from moorings_core.swaps.requests import SwapRefused
 from tests.e2e.lab import places
 from tests.support.traffic import ask_tcp
-from tests.upgrades import linked_lab, release
+from tests.upgrades import linked_lab
 
-from .network_lab import PINGS, NetworkLab
+from .network_lab import NetworkLab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
 CLUSTER = "storage: []\nlab: {nodes: [{name: server, roles: [server]}, {count: 2}]}"
@@ -19,7 +19,7 @@ CLUSTER = "storage: []\nlab: {nodes: [{name: server, roles: [server]}, {count: 2
 @pytest.fixture(scope="module")
 def net(tmp_path_factory):
     directory = tmp_path_factory.mktemp("mixed")
-    with linked_lab.lab_of_release(directory, CLUSTER, release.SECOND) as lab:
+    with linked_lab.lab_of_release(directory, CLUSTER) as lab:
         running = NetworkLab(lab, 2)
         for node in ("server", "node-2"):
             linked_lab.restart(lab, directory, node, Path(sys.prefix))
@@ -35,20 +35,10 @@ def test_the_released_agent_follows_each_backend_and_is_probed(net):
             assert ("moorings.vx" in net.route("node-1")) == (backend == "vxlan")
 
 
-def test_parameters_are_refused(net):
-    with pytest.raises(SwapRefused, match="node-1: it runs an earlier release"):
-        net.swap(parameters={"port": 4789})
-
-
-def test_a_failed_verification_takes_the_released_agent_back(net):
+def test_a_failed_probe_takes_the_released_agent_back(net):
     phases = set()
     with net.dropping("ip saddr 10.64.0.0/16"), places.echoing(net.pods):
-        with pytest.raises(SwapRefused, match="node-2 -> node-1"):
+        with pytest.raises(SwapRefused, match="pod traffic does not pass over routed"):
             net.swap("routed", lambda status: phases.add(status.get("phase")))
-        assert {"Verifying", "RolledBack"} <= phases
+        assert "RolledBack" in phases
         assert ask_tcp(net.pods[0].netns, net.pods[1].address)
-
-
-def test_pods_verify_a_released_agent_that_gets_no_ping(net):
-    with net.firewall(*PINGS):
-        assert net.swap("routed")["notes"][-1] == "new pods on node-1, node-2 reached other nodes"

@@ -1,4 +1,4 @@
-"""A lab whose file the previous release misread keeps its values through an upgrade and a swap, reports them, and can be corrected."""
+"""A stopped lab whose file release 0.3.0 misread keeps its values through a start and a swap, reports them, and can be corrected."""
 
 import json
 
@@ -32,8 +32,10 @@ def status(lab):
     return lab.moorings("cluster", "status", check=False).stdout
 
 
-def test_the_lab_runs_on_until_apply_corrects_it(tmp_path):
-    with lab_of_release(tmp_path, LAB, "700cb9c1") as lab:
+def test_the_lab_starts_and_runs_until_apply_corrects_it(tmp_path):
+    with lab_of_release(tmp_path, LAB, commit="700cb9c1") as lab:
+        for node in ("node-1", "server"):
+            lab.moorings("node", "poweroff", node)
         assert "did you mean 'secrets'?" in lab.moorings("up", "--no-merge", timeout=200).stderr
         assert "did you mean 'secrets'?" in lab.moorings("logs", "server").stdout
         report = status(lab)

@@ -19,7 +19,7 @@ from moorings_labs.layout import FAULT_KEEPER
 from moorings_labs.links.shaper import Shaper
 from moorings_labs.node import node_processes
 from tests.e2e.lab.pods_support import Room, container, pod
-from tests.interface.releases import RELEASES
+from tests.interface.releases import LAST
 from tests.upgrades import release
 from tests.upgrades.linked_lab import lab_of_release, pid_of, point_at, restart, runs_from
 
@@ -60,16 +60,15 @@ def backup_as_in_the_guide(lab):
     return find_lab(lab.name).layout.root / "nodes/server/backup"
 
 
-@pytest.mark.parametrize("released", RELEASES, ids=lambda released: released.version)
-def test_a_lab_of_another_installation_is_upgraded_once(tmp_path, released):
-    with lab_of_release(tmp_path, LAB, released.commit) as lab:
+def test_a_lab_of_another_installation_is_upgraded_once(tmp_path):
+    with lab_of_release(tmp_path, LAB) as lab:
         pods = Room(lab, "default")
         pods.apply(pod("kept", container(script="sleep 9999"), terminationGracePeriodSeconds=0))
         pods.ready("kept")
         running = pods.status("kept")["containerID"]
         before = plan(lab)
-        assert f"{released.version}, upgrade to {VERSION}: node-1" in before
-        assert before.count(f"{released.version}, upgrade to") == len(NODES)
+        assert f"{LAST.version}, upgrade to {VERSION}: node-1" in before
+        assert before.count(f"{LAST.version}, upgrade to") == len(NODES)
         assert '"Upgrading a lab"' in before
         assert "sqlite opens with this release" in before
         run([*release.command(NEW), "restore", str(backup_as_in_the_guide(lab)), "--data", str(tmp_path / "restored"), "--dry-run"])
@@ -87,7 +86,7 @@ def test_a_lab_of_another_installation_is_upgraded_once(tmp_path, released):
 
 
 def test_a_nodes_lease_is_renewed_while_its_agent_is_away(tmp_path):
-    with lab_of_release(tmp_path, LAB, release.THIRD) as lab:
+    with lab_of_release(tmp_path, LAB) as lab:
         restart(lab, tmp_path, "server", NEW)
         agent = pid_of(lab, "node-1")
         with ThreadPoolExecutor(1) as thread:
@@ -121,7 +120,7 @@ def test_a_lab_of_this_code_is_left_alone(make_lab):
 
 
 def test_a_lab_like_a_cloud_gets_a_new_cloud_with_the_same_state(tmp_path):
-    with lab_of_release(tmp_path, LAB, release.THIRD, "--like", "gce") as lab:
+    with lab_of_release(tmp_path, LAB, "--like", "gce") as lab:
         layout = find_lab(lab.name).layout
         cloud, instances = node_processes.pid_of(layout, platform_record.DAEMON), cloud_process.ask(layout)["instances"]
         machine = node_processes.first_process(layout, "node-1")
@@ -133,12 +132,12 @@ def test_a_lab_like_a_cloud_gets_a_new_cloud_with_the_same_state(tmp_path):
 
 
 def test_after_an_upgrade_in_place_only_what_is_behind_restarts(tmp_path):
-    with lab_of_release(tmp_path, LAB, release.THIRD) as lab:
+    with lab_of_release(tmp_path, LAB) as lab:
         with socket.create_server(("127.0.0.1", 0)) as free:
             port = free.getsockname()[1]
         old = release.command(tmp_path / "environment")
         run([*old, "up", "--no-merge", "--name", lab.name, "-p", f"{port}:30080"], timeout=200)
-        unlinked = release.command(release.install(release.THIRD))  # the keeper may still be importing when the link moves
+        unlinked = release.command(release.install())  # the keeper may still be importing when the link moves
         run([*unlinked, "fault", "delay", "node-1", "--name", lab.name], timeout=60)
         restart(lab, tmp_path, "server", NEW)
         before, daemons = pids(lab), daemon_pids(lab)
@@ -165,7 +164,7 @@ def daemon_pids(lab):
 
 @pytest.mark.parametrize(("store", "reason"), [("memory", "loses all objects"), ("sqlite", "is missing")])
 def test_a_server_that_would_not_come_back_whole_keeps_running(tmp_path, store, reason):
-    with lab_of_release(tmp_path, LAB + f"server: {{store: {{backend: {store}}}}}", release.THIRD) as lab:
+    with lab_of_release(tmp_path, LAB + f"server: {{store: {{backend: {store}}}}}") as lab:
         if store == "sqlite":
             point_at(tmp_path, tmp_path / "deleted")
         before = pids(lab)

@@ -18,7 +18,6 @@ from moorings_core.base.component_helpers.egress_addresses import lease_metadata
 from moorings_core.client.resources import CONFIG_MAPS, EVENTS, LEASES, NAMESPACES, NETWORK_POLICIES, NODES, PODS
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.network import ACCEPTS, EGRESS_HELD
-from moorings_core.ports.node import FOLLOWS_SWAPS
 
 pytestmark = pytest.mark.netns
 OUTSIDE, OUTSIDE6 = "192.168.77.200", "fd77::200"
@@ -110,29 +109,6 @@ def test_the_first_packet_of_a_pod_has_the_address_although_the_watch_is_behind(
         assert ask_udp(node.pod().add().path, outside) == address
     assert first.cni("DEL")[0] == 0
     assert two.sh("ip", "-6" if only_six else "-4", "rule").count("fwmark") == 1
-
-
-@pytest.mark.slow
-def test_pods_keep_their_nodes_address_while_an_earlier_release_may_hold_theirs(fabric, serve):
-    net = fabric()
-    one, two = net.nodes
-    pod = two.pod().add()
-    serve(net.outside)
-
-    def declare(features):
-        status = {"nodeInfo": {"kubeletVersion": "v1.37.2+moorings.0.2.0"}, "declaredFeatures": features}
-        one.submit(net.client.patch(NODES, one.name, "", {"status": status}))
-
-    declare([])
-    annotate(net, EGRESS)
-    assert "node1" in until(lambda: events(net, "EgressAddressNotEnforced"), 20)[0]
-    assert ask_tcp(pod.path, OUTSIDE) == two.address
-    declare([FOLLOWS_SWAPS])
-    until(lambda: events(net, "EgressAddressUnavailable"))
-    assert seen(pod) == ""
-    declare([])
-    hold(one, EGRESS)
-    until(lambda: seen(pod) == EGRESS, what="a known holder is used in a mixed cluster too")
 
 
 @pytest.mark.slow

@@ -154,14 +154,7 @@ def test_an_upgraded_node_sees_the_nodes_address_until_its_policies_are_in_the_k
     until(lambda: sources_seen(world, LONG) == [world.source] * 4, 20)
 
 
-def test_a_node_of_an_earlier_release_sees_the_nodes_address_and_a_restart_changes_nothing(world):
-    def report_version(version):
-        patch = {"status": {"nodeInfo": {"kubeletVersion": f"v1.37.2+moorings.{version}"}}}
-        world.node.submit(world.client.patch(NODES, "node2", "", patch))
-
-    report_version("0.2.0")
-    until(lambda: sources_seen(world, LONG) == [world.source, world.node.address] * 2, 20)
-    report_version("0.4.0")
+def test_a_restart_keeps_the_gateways_address(world):
     until(lambda: sources_seen(world, LONG) == [world.source] * 4, 20)
     world.obey(admitting(GATEWAY))
     through_haproxy = partial(source_seen, ask_tcp, world.fabric.outside, world.node.address, 21000, timeout=LONG)

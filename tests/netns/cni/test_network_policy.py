@@ -80,7 +80,7 @@ def test_isolated_pods_stay_closed_from_a_flush_until_the_repair(world, monkeypa
     monkeypatch.setattr(PolicyEnforcer, "_round", held_round)
     if is_starting:
         node.stop()
-        assert "guard" not in node.sh("nft", "list", "tables"), "an earlier release would not know it"
+        assert "guard" not in node.sh("nft", "list", "tables"), "the guard ends with its agent"
         node.start()
         until(lambda: "guard" in node.sh("nft", "list", "tables"))
     node.sh("nft", "flush", "ruleset")

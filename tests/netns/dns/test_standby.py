@@ -10,9 +10,10 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core.base import dns_answers, file_lock
+from moorings_core.base import dns_answers
 from moorings_core.base.component_helpers import dns_standby
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICES
+from moorings_core.config.cidr_checks import AGENT_PORT
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.cleanup import CleanupContext
 from moorings_core.ports.cluster import DnsConfig
@@ -35,14 +36,12 @@ CREW = "crew.default.svc.cluster.local"
 class Host:
     """A node whose agent is this process."""
 
-    def __init__(self, client, lab, run, kubelet):
+    def __init__(self, client, lab, run):
         self.client = client
         self.lab = lab
         self.run = run
-        self.kubelet = kubelet
         self.directory = run / dns_standby.DIRECTORY
         self.directory.mkdir()
-        (self.directory / dns_standby.AGENT_LOCK).touch()
 
     def open_socket(self, family=socket.AF_INET, kind=socket.SOCK_DGRAM):
         return call_in(self.lab.node, lambda: socket.socket(family, kind))
@@ -51,7 +50,7 @@ class Host:
         config = replace(CONFIG, services=replace(CONFIG.services, dns=SETTINGS))
         context = NodeContext("n1", (NODE, NODE6), self.client, config, self.run, self.run)
         server = DnsComponent(context, lambda: upstreams, open_socket=self.open_socket)
-        server.enable_standby(self.kubelet.getsockname()[1])
+        server.enable_standby(AGENT_PORT)
         return server
 
     def processes(self, name=""):
@@ -82,13 +81,11 @@ class Host:
 @pytest.fixture
 async def host(client, lab, tmp_path):
     lab.pod()
-    with socket.socket() as kubelet:
-        kubelet.bind(("127.0.0.1", 0))
-        host = Host(client, lab, tmp_path, kubelet)
-        await client.create(NODES, {"metadata": {"name": "n1"}, "spec": {"podCIDRs": ["fd64::/64"]}})
-        yield host
-        dns_standby.stop(tmp_path)
-        await until(lambda: not host.processes(), "no process is left")
+    host = Host(client, lab, tmp_path)
+    await client.create(NODES, {"metadata": {"name": "n1"}, "spec": {"podCIDRs": ["fd64::/64"]}})
+    yield host
+    dns_standby.stop(tmp_path)
+    await until(lambda: not host.processes(), "no process is left")
 
 
 async def test_the_stand_in_answers_and_refuses_as_the_agent_did(host):
@@ -136,11 +133,10 @@ async def test_a_killed_keeper_or_stand_in_is_replaced(host):
             os.kill(pid, signal.SIGKILL)
 
 
-async def test_only_an_agent_of_an_earlier_release_ends_the_standby(host):
+async def test_the_standby_ends_when_its_socket_is_deleted(host):
     await host.serve_and_stop()
-    with file_lock.shared(host.directory / dns_standby.AGENT_LOCK):
-        host.kubelet.listen()
-        assert await host.ask("nas.example") == "192.0.2.5"
+    assert await host.ask("nas.example") == "192.0.2.5"
+    (host.directory / dns_standby.SOCKET).unlink()
     await until(lambda: not host.processes(), "the standby has ended")
     host.assert_port_is_free()
 
@@ -159,7 +155,7 @@ async def test_policies_learn_of_the_answers_when_the_agent_is_back(host, monkey
 
 async def test_an_external_dns_ends_the_standby_of_an_earlier_agent(host):
     await host.serve_and_stop()
-    swap = DnsSwap(NodeContext("n1", (NODE,), host.client, CONFIG, host.run, host.run), Path(os.devnull), host.kubelet.getsockname()[1])
+    swap = DnsSwap(NodeContext("n1", (NODE,), host.client, CONFIG, host.run, host.run), Path(os.devnull), AGENT_PORT)
     await swap.apply(Assignment(Section("dns", ""), "", Choice("external")))
     host.assert_port_is_free()
 

@@ -75,16 +75,14 @@ async def test_node_ports_and_load_balancers_are_served_inside_the_pod_range(lab
 
 @pytest.mark.long
 @pytest.mark.skipif(not release.is_in_history(), reason="needs the repository's history")
-async def test_an_upgrade_and_a_downgrade_change_the_table_in_place(lab, proxy):
+async def test_an_upgrade_changes_the_table_in_place(lab, proxy):
     address = lab.pod()[1]
     lab.pod()
     lab.serve("p1")
-    released_sync = [release.python(release.THIRD), "-I", "-c", RELEASED_SYNC, lab.node, address]
+    released_sync = [release.python(), "-I", "-c", RELEASED_SYNC, lab.node, address]
     await asyncio.to_thread(subprocess.run, released_sync, check=True)
     tables = listed(lab, "table")
     await proxy.sync({WEB: entry(address, affinity=60)})
     assert hooks(lab) == sorted([*ALWAYS, GUARD, "nat input", "nat postrouting"])
-    await proxy.close()
-    await asyncio.to_thread(subprocess.run, released_sync, check=True)
     assert (await asyncio.to_thread(lab.tcp, "p2", VIP, 80)).startswith("p1 ")
     assert listed(lab, "table") == tables, "a new table has another handle"

@@ -2,7 +2,7 @@ import json
 from datetime import UTC, datetime
 
 from moorings_core.kubernetes.api.endpoint_reconciler import Liveness
-from moorings_core.kubernetes.api.identity_lease import ADDRESS, STATUS, live_servers, status_of
+from moorings_core.kubernetes.api.identity_lease import ADDRESS, STATUS, live_servers
 
 
 def lease(address: str, age: float) -> dict:
@@ -33,9 +33,3 @@ def test_a_server_leaves_the_endpoints_after_three_missed_renewals_whatever_its_
 def test_a_server_that_starts_does_not_add_one_that_is_long_gone():
     liveness = Liveness()
     assert [liveness.observe([renewing("a", count)], [], 1) for count in (1, 1, 2)] == [set(), set(), {"a"}]
-
-
-def test_a_server_that_was_downgraded_is_not_judged_by_the_status_that_it_left():
-    downgraded, liveness = renewing("a", 1) | {"spec": {"renewTime": "2"}}, Liveness()
-    assert (status_of(downgraded)["version"], status_of(downgraded)["period"]) == ("0.1.0", 10)
-    assert all(liveness.observe([downgraded], ["a"], 1) for _ in range(20))

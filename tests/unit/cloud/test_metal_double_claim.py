@@ -140,13 +140,3 @@ async def test_a_node_that_leaves_an_address_to_nobody_stays_named_for_its_succe
     loser.turn()
     await loser.finish_writes()
     assert await holder(loser) == loser.name
-
-
-@pytest.mark.parametrize("renewer", ["earlier", ""], ids=["renewed", "released"])
-async def test_the_lease_of_an_agent_that_renews_is_left_alone(api, rivals, renewer):
-    winner, loser = rivals
-    await loser.hear(winner)
-    spec = {"holderIdentity": renewer, "leaseDurationSeconds": 3, "renewTime": "2026-01-01T00:00:00.000000Z"}
-    theirs = await api.client.patch(LEASES, key_of(await loser.lease()).name, NAMESPACE, {"spec": spec})
-    await all_see_lease(rivals)
-    assert await winner.lease() == theirs

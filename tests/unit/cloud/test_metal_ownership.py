@@ -286,25 +286,21 @@ def test_which_nodes_may_announce() -> None:
     assert who(everywhere, []) == who(local, endpoints(a=True)) == ""
 
 
-async def test_an_address_whose_lease_an_agent_of_the_last_release_renews_is_left_to_it() -> None:
-    left, key = [], Key("default", "web")
+async def test_a_node_that_takes_an_address_writes_its_lease() -> None:
+    key = Key("default", "web")
     async with in_memory_api() as api:
-        records = LeaseRecords(api.client, "n1", lambda service: made if service == key else None, left.append)
+        records = LeaseRecords(api.client, "n1", lambda service: made if service == key else None)
         made = await api.create(service("web", type="LoadBalancer"))
         tasks = [asyncio.create_task(work()) for work in (records.leases.run, records.run)]
         try:
             await records.leases.synced()
             records.took(key)
             lease = await until(lambda: records.leases.get(lease_name(made), "kube-system"), "the node writes that it answers")
-            assert (lease["spec"]["holderIdentity"], lease["spec"]["leaseTransitions"]) == ("n1", 0) and left == []
-            for second in (1, 2):  # as it did every second
-                spec = {"holderIdentity": "n2", "leaseDurationSeconds": 3, "renewTime": f"2026-01-01T00:00:0{second}.000000Z"}
-                await api.client.patch(LEASES, lease["metadata"]["name"], "kube-system", {"spec": spec})
-                await until(lambda count=second: len(left) == count, "it is noticed")
-            assert left == [key, key]
+            assert (lease["spec"]["holderIdentity"], lease["spec"]["leaseTransitions"]) == ("n1", 0)
+            await api.client.patch(LEASES, lease["metadata"]["name"], "kube-system", {"spec": {"holderIdentity": "n2"}})
+            await until(lambda: records.holder(made) == "n2", "another node has taken it")
             records.took(key)
             await until(lambda: records.leases.get(lease_name(made), "kube-system")["spec"]["holderIdentity"] == "n1", "it is taken back")
-            assert len(left) == 2
         finally:
             for task in tasks:
                 task.cancel()

@@ -150,14 +150,6 @@ async def test_egress_to_another_nodes_host_port_sees_that_node(world, peer, all
     assert (path.endpoint.name, path.port, path.ingress.allowed, path.egress.allowed) == ("default/server", 8080, True, allowed)
 
 
-async def test_to_a_node_of_an_earlier_release_the_gateway_is_its_node(world):
-    await world.admit(GATEWAY)
-    node = await world.client.get(NODES, "b")
-    status = node["status"] | {"nodeInfo": {"kubeletVersion": "v1.37.0+moorings"}}
-    await world.client.update(NODES, node | {"status": status}, subresource="status")
-    assert [await world.allows(source, SERVER, 8080) for source in ("gateway/a", "gateway/b")] == [False, True]
-
-
 async def test_names(world):
     cluster_ip = await world.service()
     inventory = (await read_cluster(world.client)).inventory

@@ -31,7 +31,7 @@ OTHER_MEANINGS = {
         labs/node/ceph_machine.py""",
     "a kind of link": "core/kernel",
     "an extra, package or process": "core/base/extras.py core/clusters/uninstall/processes.py labs/host/host_packages.py",
-    "what an earlier release did, or its interface has": "core/clusters/upgrades/upgrade_actions.py core/ports/cluster.py",
+    "what an earlier release did, or its interface has": "core/ports/cluster.py",
     "a platform that labs imitate": """labs/bundled/example_files.py labs/cli/demo.py labs/cli/like_options.py labs/cli/up.py labs/clouds
         labs/like labs/node/platform_environment.py labs/platform_record.py""",
     "what a lab provides in place of a site": "labs/ceph labs/networking/load_balancer_pool.py labs/node/seed.py",

@@ -33,7 +33,7 @@ def facts():
 
 @pytest.fixture
 async def exporter(api):
-    """Like a server of the first release, this API has neither swaps, moves nor backups."""
+    """This API has neither swaps, moves nor backups."""
     await api.client.create(CONFIG_MAPS, {"metadata": {"name": "moorings", "namespace": "kube-system"}, "data": {"cluster.yaml": "{}"}})
     await api.create(node("n1"))
     return HealthExporter(api.client, facts)
@@ -113,14 +113,12 @@ async def test_health_is_unknown_before_the_first_survey_and_after_a_failed_one(
     assert samples(exporter) == {"known": 0}
 
 
-@pytest.mark.parametrize(("version", "count"), [(release.SECOND_VERSION, 1), (release.VERSION, 0)], ids=["old", "current"])
-async def test_events_about_certificates_count_only_for_earlier_releases(api, exporter, version, count):
+@pytest.mark.parametrize(("version", "count"), [("0.4.0", 1), (release.VERSION, 0)], ids=["old", "current"])
+async def test_an_agent_that_is_too_old_needs_attention(api, exporter, version, count):
     status = {"nodeInfo": {"kubeletVersion": f"v1.37.2+moorings.{version}"}}
     await api.client.patch(NODES, "n1", "", {"status": status}, subresource="status")
-    event = {"reason": "CertificateExpiring", "message": "soon", "involvedObject": {"kind": "Node", "name": "n1"}}
-    await api.client.create(EVENTS, {"metadata": {"name": "a", "namespace": "default"}, **event})
     await exporter.refresh()
-    assert samples(exporter)["certificates"] == count
+    assert samples(exporter)["nodes"] == count
 
 
 async def test_only_the_last_move_of_a_claim_counts(api, exporter):

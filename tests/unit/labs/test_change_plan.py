@@ -107,7 +107,8 @@ def test_a_change_that_was_interrupted_is_still_to_be_made(tmp_path, monkeypatch
     State("sea", 1, (("server", "100.64.1.10"), ("node-1", "100.64.1.11"))).save(lab)
     lab.cluster_file.write_text(after)
     assert not lab_site.planned_changes(lab, after)
-    lab.former_cluster_file.write_text(BEFORE)
+    (lab.root / "cluster.before.yaml").write_text(BEFORE)
+    lab.migrate_cluster_file()
     assert [step.change.path for step in lab_site.planned_changes(lab, after)] == ["lab.nodes[node-1].labels.zone"]
 
 

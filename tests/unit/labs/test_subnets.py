@@ -55,18 +55,15 @@ def test_an_unusable_subnet_is_named_with_its_field(subnet):
         load_text(f"lab: {{subnet: '{subnet}'}}")
 
 
-def test_a_lab_of_format_1_keeps_its_addresses_its_format_and_stays_closed(tmp_path):
+def test_a_lab_of_format_1_keeps_its_addresses_and_stays_closed(tmp_path):
     file = tmp_path / "old" / "state.json"
     file.parent.mkdir()
     file.write_text('{"name": "old", "number": 200, "nodes": [["server", "100.64.200.10"]], "format": 1}')
     lab = layout.find("old")
     layout.load("old").save(lab)
     assert (str(lab.subnet), lab.address6("100.64.200.10")) == ("100.64.200.0/24", "fd6d:6f6f:7200:c8::a")
-    assert json.loads(file.read_text())["format"] == 1
+    assert json.loads(file.read_text())["format"] == 2
     assert not layout.load("old").open_by_default
-    (lab.node_root(layout.DAEMON) / "logs").mkdir(parents=True)
-    layout.load("old").save(lab)
-    assert json.loads(file.read_text())["format"] == 2, "once it was opened"
     with pytest.raises(layout.NoSubnet):
         create("new", "lab: {subnet: 100.64.200.0/24}")
 

@@ -18,7 +18,7 @@ from moorings_testing import until
 
 
 def status(ready):
-    return {"conditions": [{"type": "Ready", "status": ready}], "nodeInfo": {"kubeletVersion": "v1.37.0+moorings.0.2.0"}}
+    return {"conditions": [{"type": "Ready", "status": ready}], "nodeInfo": {"kubeletVersion": "v1.37.0+moorings.0.5.0"}}
 
 
 async def test_nodes_are_watched_until_each_has_reached_the_phase_is_not_ready_or_is_gone(api):

@@ -1,5 +1,6 @@
 """What a second `moorings install` keeps and refuses, and what it takes as proof that a node is ready."""
 
+import asyncio
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -11,14 +12,15 @@ from moorings_core.base.pki.authority import Authority
 from moorings_core.base.pki.join_token import JoinToken
 from moorings_core.base.pki.node_credentials import NodeCredentials
 from moorings_core.cli import install
-from moorings_core.clusters.install import systemd_units
+from moorings_core.client.resources import NODES
+from moorings_core.clusters.install import install_checks, systemd_units
 from moorings_core.clusters.install.agent import flags_without_effect
 from moorings_core.clusters.install.install_wait import node_problem
 from moorings_core.clusters.nodes import credentials
 from moorings_core.config import installation
 from moorings_core.config.installation import Flags
 from moorings_core.ports.errors import MooringsError
-from moorings_testing import node
+from moorings_testing import in_memory_api, node
 
 
 def write_unit(role, *flags):
@@ -61,6 +63,23 @@ def test_any_value_is_read_back_from_the_unit(host):
 @pytest.mark.parametrize("role", ["server", "agent"])
 def test_flags_that_are_left_out_are_kept(host, role):
     assert planned(role) == installation.installed_flags(role)
+
+
+@pytest.mark.parametrize("role", ["server", "agent"])
+def test_a_service_that_is_too_old_is_refused_only_while_it_runs(host, monkeypatch, role):
+    async def ask_old_cluster(work):
+        async with in_memory_api() as api:
+            status = {"nodeInfo": {"kubeletVersion": "v1.37.2+moorings.0.4.0"}}
+            await api.create(node("worker"))
+            await api.client.patch(NODES, "worker", "", {"status": status}, subresource="status")
+            return await work(api.client)
+
+    monkeypatch.setattr(install_checks, "with_client", lambda kubeconfig, work: asyncio.run(ask_old_cluster(work)))
+    monkeypatch.setattr(install_checks, "_is_listening", lambda port: False)
+    assert planned(role) == installation.installed_flags(role)
+    monkeypatch.setattr(install_checks, "_is_listening", lambda port: True)
+    with pytest.raises(MooringsError, match=r"a release older than 0\.5\.0 runs on worker: .*Nothing was changed"):
+        planned(role)
 
 
 def test_a_flag_replaces_its_earlier_values_and_reset_drops_the_rest(host):

@@ -6,13 +6,10 @@ from moorings_core.base.release import VERSION
 from moorings_core.clusters.upgrades import upgrade_findings as findings
 from moorings_core.kubernetes.api.identity_lease import ADDRESS, STATUS
 from moorings_core.ports import network
-from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.ports.node import FOLLOWS_SWAPS
-from moorings_testing import builders
 
 
 def server(address, **status):
-    marks = {ADDRESS: address, STATUS: json.dumps(status | {"renewTime": "now"})} if status else {ADDRESS: address}
+    marks = {ADDRESS: address, STATUS: json.dumps(status)} if status else {ADDRESS: address}
     return {"metadata": {"annotations": marks}, "spec": {"renewTime": "now"}}
 
 
@@ -27,29 +24,22 @@ def in_the_way(found):
 
 def test_mixed_versions_are_named_and_only_what_is_behind_has_a_step():
     servers, nodes = (
-        [server("a"), server("b", version=VERSION)],
+        [server("a", version="0.5.0"), server("b", version=VERSION)],
         [node("m", f".{VERSION}"), node("n", ".0.10.0"), node("o", ready="Unknown")],
     )
     assert [each.text for each in findings.versions(servers, nodes)] == [
-        f"0.1.0, upgrade to {VERSION}: a",
+        f"0.5.0, upgrade to {VERSION}: a",
         f"{VERSION}, as this release: b",
         f"{VERSION}, as this release: m",
-        f"0.10.0, downgrade to {VERSION}: n",
-        f"0.1.0, upgrade to {VERSION}: o",
+        f"0.10.0, which is later than {VERSION}: n",
+        f"unknown, upgrade to {VERSION}: o",
         "not Ready: o",
     ]
+    assert in_the_way(findings.versions(servers, nodes)) == [f"0.10.0, which is later than {VERSION}: n", "not Ready: o"]
     assert [each.text.partition(":")[0] for each in findings.steps(servers, nodes)][1:] == [
         "one at a time on a",
         "one at a time on n, o",
     ]
-
-
-def test_the_third_release_is_told_from_the_second_although_both_report_0_2_0():
-    servers = [server("second", version="0.2.0"), server("third", version="0.2.0", startTime=1.0)]
-    nodes = [node("second", ".0.2.0"), node("third", ".0.2.0")]
-    nodes[1]["status"]["declaredFeatures"] = [FOLLOWS_SWAPS]
-    expected = [f"0.2.0, upgrade to {VERSION}: second", f"0.3.0, upgrade to {VERSION}: third"]
-    assert [each.text for each in findings.versions(servers, nodes)] == expected * 2
 
 
 def test_a_lab_is_upgraded_by_one_command():
@@ -59,15 +49,6 @@ def test_a_lab_is_upgraded_by_one_command():
 def test_a_later_format_is_in_the_way():
     assert in_the_way(findings.formats([server("a")])) == []
     assert in_the_way(findings.formats([server("a", formats={"sqlite": 2})])) == ["sqlite has the version 2, which this release can't read"]
-
-
-def test_pods_with_unsafe_sysctls_are_in_the_way_on_nodes_of_the_first_release_only():
-    def pod(name, sysctl):
-        return builders.pod(name, node=name, securityContext={"sysctls": [{"name": sysctl, "value": "1"}]})
-
-    pods = [pod("old", "net.core.somaxconn"), pod("new", "net.core.somaxconn"), pod("safe", "net.ipv4.tcp_syncookies")]
-    found = findings.changes(ClusterConfig(), [node("old"), node("safe"), node("new", f".{VERSION}")], pods)
-    assert in_the_way(found) == ["pods with unsafe sysctls could not be started again: default/old"]
 
 
 def test_swaps_and_moves_are_in_the_way_until_they_end():

@@ -13,8 +13,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from moorings_core.config.resolv_conf import parse_upstreams
-from moorings_core.ports.dns import endpoint_slice
-from moorings_proxy.dns import component, wire
+from moorings_proxy.dns import wire
 from moorings_proxy.dns.server import Resolver
 from moorings_proxy.dns.service_records import Zone
 from moorings_proxy.dns.upstreams import ResolvConf
@@ -242,11 +241,6 @@ def test_upstreams_without_ourselves() -> None:
     texts = ["10.0.0.1", "10.96.0.10", "127.0.0.53", "127.0.0.1:5353", "[fd00::1]:54", "fd00::2", "rubbish"]
     assert parse_upstreams(texts, ["10.96.0.10"]) == [("10.0.0.1", 53), ("127.0.0.1", 5353), ("fd00::1", 54), ("fd00::2", 53)]
     assert parse_upstreams(["127.0.0.1", "10.96.0.10"], ["10.96.0.10"], loopback=True) == [("127.0.0.1", 53)]
-
-
-def test_the_endpoint_slice_is_made_for_importers_of_the_release_before() -> None:
-    node = {"metadata": {"name": "n1", "uid": "u"}}
-    assert component.endpoint_slice("kube-dns-n1", node, ["192.0.2.1", "fd30::2"], 53) == endpoint_slice(node, "192.0.2.1", 53)
 
 
 def test_a_slice_that_lists_a_cluster_ip_does_not_name_it(monkeypatch) -> None:

@@ -117,7 +117,7 @@ async def test_a_swap_that_cannot_retire_fails_and_frees_the_queue(world, monkey
 
 async def test_a_node_that_goes_down_is_passed_over_and_catches_up(world):
     await world.stop("n2")
-    await world.add_node("foreign", version="v1.37.2", features=())
+    await world.add_node("foreign", version="v1.37.2")
     await world.client.patch(NODES, "n2", "", {"metadata": {"annotations": {"moorings.dev/swap-network": "[" * 5000}}})
     swap = await create_swap(world.client, ROUTED)
     await world.reached("n1", "network", "check")

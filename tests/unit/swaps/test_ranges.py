@@ -14,7 +14,6 @@ from moorings_core.config.range_record import RECORD, RETIRED, encode, encode_re
 from moorings_core.health.range_findings import pod_ranges, service_ranges
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.errors import Invalid
-from moorings_core.ports.node import FOLLOWS_RANGES
 from moorings_core.ports.ranges import STANDBY_RANGES, ClusterRanges, RangeFeed, RetiredRange, routed_ranges
 from moorings_core.swaps.choice import RANGES, Section, config_of
 from moorings_core.swaps.ranges import host_routes, refusals
@@ -35,8 +34,8 @@ DUAL = f"podCIDRs: [{OLD}, 'fd70::/56']"
 ROUTED = "backend: underlay, parameters: {outside: true}"
 
 
-def node(name="n1", cidr="10.64.0.0/24", ready="True", version="v1.37.0+moorings.0.5.0", features=(FOLLOWS_RANGES,)):
-    status = {"nodeInfo": {"kubeletVersion": version}, "declaredFeatures": list(features)}
+def node(name="n1", cidr="10.64.0.0/24", ready="True", version="v1.37.0+moorings.0.5.0"):
+    status = {"nodeInfo": {"kubeletVersion": version}}
     status |= {"conditions": [{"type": "Ready", "status": ready}], "addresses": [{"type": "InternalIP", "address": "192.0.2.1"}]}
     return {"apiVersion": "v1", "kind": "Node", "metadata": {"name": name}, "spec": {"podCIDRs": [cidr]}, "status": status}
 
@@ -85,9 +84,9 @@ def test_a_range_can_be_replaced_added_enlarged_and_narrowed(pods):
 
 
 def test_nodes_that_cannot_follow_are_named():
-    nodes = [node("away", ready="Unknown"), node("earlier", features=()), node("foreign", version="v1.37.0")]
+    nodes = [node("away", ready="Unknown"), node("foreign", version="v1.37.0")]
     found = obstacles(f"network: {{{REPLACED}}}", nodes)
-    assert "away are not Ready" in found and "agents of earlier" in found and "runs on foreign" in found
+    assert "away are not Ready" in found and "runs on foreign" in found
     assert obstacles(f"network: {{podCIDRs: [{OLD}, {NEW}]}}", nodes[:1]) == ""
 
 

@@ -154,7 +154,7 @@ def test_a_volume_is_judged_by_its_note_or_else_by_its_class_and_file_system(fs_
 @pytest.mark.parametrize("publisher", [IMAGE, "hostpath.csi.moorings.dev"])
 def test_only_a_capacity_from_the_new_driver_ends_the_wait(publisher):
     ready = node("n1")
-    ready["status"]["nodeInfo"] = {"kubeletVersion": "v1.37.2+moorings.0.2.0"}
+    ready["status"]["nodeInfo"] = {"kubeletVersion": "v1.37.2+moorings.0.5.0"}
     capacity = {"metadata": {"labels": {CAPACITY_DRIVER: publisher}}, "storageClassName": "local-next", "nodeTopology": {}}
     assert has_capacities(storage_class("local-next", provisioner=IMAGE), [capacity], [ready]) is (publisher == IMAGE)
 

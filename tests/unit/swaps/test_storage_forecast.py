@@ -22,7 +22,7 @@ from moorings_testing import claim, pod, volume
 from .world import swap_world
 
 FILE = "storage: [{name: local, backend: btrfs}, {name: safe, backend: image, parameters: {encrypted: true}}]"
-AGENT = {"kubeletVersion": "v1.37.2+moorings.0.2.0"}
+AGENT = {"kubeletVersion": "v1.37.2+moorings.0.5.0"}
 
 
 @pytest.fixture

@@ -3,11 +3,11 @@
 import asyncio
 from contextlib import asynccontextmanager
 
+from moorings_core.base.release import VERSION
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import BACKEND_SWAPS, CONFIG_MAPS, NODES
 from moorings_core.config import load_text
 from moorings_core.kubernetes.api.bootstrap import create_missing
-from moorings_core.ports.node import FOLLOWS_SWAPS
 from moorings_core.swaps.api import backend_swap_crd
 from moorings_core.swaps.choice import PATHS
 from moorings_core.swaps.controller import SwapController
@@ -40,9 +40,9 @@ class World:
         assert task.cancel(), task.exception()
         await asyncio.gather(task, return_exceptions=True)
 
-    async def add_node(self, name, version="v1.37.2+moorings.0.2.0", features=(FOLLOWS_SWAPS,)):
+    async def add_node(self, name, version=f"v1.37.2+moorings.{VERSION}"):
         await self.api.create(node(name))
-        await self.set_status(name, nodeInfo={"kubeletVersion": version}, declaredFeatures=list(features))
+        await self.set_status(name, nodeInfo={"kubeletVersion": version})
 
     async def set_status(self, name, **status):
         await self.client.patch(NODES, name, "", {"status": status}, subresource="status")

@@ -124,12 +124,10 @@ async def test_a_set_fails_with_the_cause_of_its_member(cluster):
         await back_up_set(cluster.client, cluster.repository, "default", ["a", "missing"])
 
 
-async def test_an_old_agent_gets_no_set_and_reads_a_single_claim_live(cluster):
-    await cluster.report(kinds.NODES, "n1", nodeInfo={"kubeletVersion": "v1.37.2+moorings.0.2.0"})
+async def test_an_old_agent_gets_no_task(cluster):
+    await cluster.report(kinds.NODES, "n1", nodeInfo={"kubeletVersion": "v1.37.2+moorings.0.4.0"})
     with pytest.raises(BackupError, match="AgentTooOld"):
         await back_up_set(cluster.client, cluster.repository, "default", ["a", "b"])
-    await cluster.add(kinds.VOLUME_BACKUPS, "backup", spec={"claimName": "a", "repositoryName": "store"})
-    await cluster.some(kinds.VOLUME_BACKUPS, lambda each: each["status"].get("order", {}).get("source") == "live")
 
 
 async def test_a_backup_names_the_lost_node_that_it_waits_for(cluster):

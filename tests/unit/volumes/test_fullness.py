@@ -6,8 +6,7 @@ from functools import partial
 import pytest
 
 from moorings_core.base.component_helpers.volume_matching import size
-from moorings_core.client.resources import EVENTS, NODES, PERSISTENT_VOLUME_CLAIMS, PODS, VOLUME_MOVES
-from moorings_core.ports.node import MEASURES_VOLUMES
+from moorings_core.client.resources import EVENTS, PERSISTENT_VOLUME_CLAIMS, PODS, VOLUME_MOVES
 from moorings_core.ports.volume_traits import Contents
 from moorings_core.volumes.commands import following
 from moorings_core.volumes.planning import measuring
@@ -73,9 +72,8 @@ async def begun(scene):
     ],
 )
 async def test_a_dry_run_mounts_only_the_old_volume_and_leaves_nothing(scene, report, expected):
-    await scene.client.patch(NODES, "n2", "", {"status": {"declaredFeatures": [MEASURES_VOLUMES]}}, subresource="status")
     measured, name = await begun(scene)
-    assert (await scene.reconcile(name=name))["source"]["node"] == "n2"
+    assert (await scene.reconcile(name=name))["source"]["node"] == "n1"
     (mover,) = (await scene.client.list(PODS)).items
     assert [volume["persistentVolumeClaim"]["claimName"] for volume in mover["spec"]["volumes"]] == ["data"]
     await scene.client.patch(VOLUME_MOVES, name, "default", {"status": {"sender": report}}, subresource="status")
@@ -85,14 +83,6 @@ async def test_a_dry_run_mounts_only_the_old_volume_and_leaves_nothing(scene, re
     assert await measured == {DATA: expected}
     counts = [len((await scene.client.list(kind)).items) for kind in (VOLUME_MOVES, PODS, EVENTS, PERSISTENT_VOLUME_CLAIMS)]
     assert counts == [0, 0, 0, 1]
-
-
-async def test_an_earlier_agent_gets_no_pod_and_its_claim_a_warning(scene):
-    measured, name = await begun(scene)
-    await scene.step(name)
-    result = Fullness(unmeasured=await measured).forecast("")
-    assert not result.refusals and result.notes[0].endswith("default/data (the agent of n1 is of an earlier release)")
-    assert not (await scene.client.list(PODS)).items
 
 
 async def test_a_server_that_drops_the_field_of_a_dry_run_moves_nothing(scene):

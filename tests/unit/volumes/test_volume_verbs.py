@@ -10,6 +10,7 @@ from moorings_core.cli.volume import volume as command
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUMES, VOLUME_MOVES
 from moorings_core.health.snapshot import Snapshot
 from moorings_core.health.volume_findings import stranded_volumes
+from moorings_core.kubernetes.api.version_skew import TooOld
 from moorings_core.kubernetes.controllers.volumes.stranded_volumes import StrandedVolumeController
 from moorings_core.swaps.storage import forgetting
 from moorings_core.volumes.commands import following, verbs
@@ -81,10 +82,12 @@ async def test_a_volume_of_a_deleted_node_is_reported_and_does_not_stop_forget(s
     assert await kept(scene) == {"gone"}
 
 
-async def test_moves_ask_older_agents_for_the_full_comparison(scene):
+async def test_no_move_is_created_while_an_agent_is_too_old(scene):
     await scene.bound("data")
-    await verbs.move(scene.client, DATA, {}, dry_run=False, wait=False)
-    assert (await scene.client.list(VOLUME_MOVES)).items[0]["spec"]["readAll"] is True
+    await scene.client.patch(NODES, "n2", "", {"status": {"nodeInfo": {"kubeletVersion": "v1.37.2+moorings.0.4.0"}}}, subresource="status")
+    with pytest.raises(TooOld, match="runs on n2"):
+        await verbs.move(scene.client, DATA, {}, dry_run=False, wait=False)
+    assert not (await scene.client.list(VOLUME_MOVES)).items
 
 
 async def test_completed_is_not_believed_unless_the_claim_has_the_new_volume(scene):

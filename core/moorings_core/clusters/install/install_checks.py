@@ -1,7 +1,6 @@
 """What `moorings install` checks before it changes a host."""
 
 import asyncio
-import socket
 from collections.abc import Awaitable, Callable
 from functools import partial
 from pathlib import Path
@@ -26,6 +25,8 @@ from moorings_core.ports.errors import MooringsError
 
 AGENT_ROOT = Path("/var/lib/moorings/agent")
 ANSWER_SECONDS = 5.0
+TCP_LISTEN = "0A"
+"""The state of a listening socket in /proc/net/tcp. Source: Linux include/net/tcp_states.h"""
 
 
 class InstallRefused(MooringsError):
@@ -93,9 +94,9 @@ def check_agent(installed: Flags | None, flags: Flags, *, joins: bool) -> None:
 
 def _is_listening(port: int) -> bool:
     """Only a process that runs can be too old: the data of a stopped one opens, whichever release has written it."""
-    with socket.socket() as probe:
-        probe.settimeout(ANSWER_SECONDS)
-        return probe.connect_ex(("127.0.0.1", port)) == 0
+    tables = [table.read_text() for table in Path("/proc/net").glob("tcp*")]
+    sockets = (line.split() for table in tables for line in table.splitlines())
+    return any(fields[1].endswith(f":{port:04X}") and fields[3] == TCP_LISTEN for fields in sockets)
 
 
 def _check_releases(kubeconfig: Path, find_refusal: Callable[[Client], Awaitable[str]]) -> None:

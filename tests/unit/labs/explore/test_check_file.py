@@ -12,7 +12,6 @@ from moorings_labs.cluster import CommandFailed
 from moorings_labs.explore import Set, check_file
 from moorings_labs.explore.check_file import Role
 from moorings_labs.explore.repeating import call
-from moorings_labs.explore.trial import load_checks
 from moorings_labs.explore.verdicts import BadSearch
 from moorings_labs.outcomes import Outcome
 from moorings_labs.rootless import entry
@@ -168,11 +167,6 @@ def raising(error):
 def test_the_result_of_a_call(function, has_problem, is_refuted):
     result = call(function)
     assert (bool(result.problem), result.is_refuted) == (has_problem, is_refuted)
-
-
-def test_a_step_of_an_earlier_release_keeps_its_name(tmp_path):
-    (tmp_path / "checks.py").write_text(f"{HEAD}@step\ndef cpu(lab): ...")
-    assert list(load_checks(tmp_path / "checks.py").steps) == ["cpu"]
 
 
 def test_a_history_that_would_outlive_its_lab_is_refused(tmp_path, monkeypatch):

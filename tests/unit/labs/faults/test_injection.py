@@ -126,3 +126,24 @@ def test_a_lab_may_be_named_like_a_kind(lab):
         assert target_of("svc/one", None) == ("svc", "one")
         assert target_of("svc/db", "records") == ("records", "svc/db")
         assert target_of("records/one:switch", None) == ("records", "one:switch")
+
+
+def test_a_record_of_format_1_is_read_and_written_as_one_flat_record(lab):
+    fault = injection.inject(lab, Request("switch", "one", records.Options(port="80")))
+    fault = replace(fault, slot=2, options=replace(fault.options, replica="leader"), notes={"kept": "yes"})
+    records.save(lab, fault)
+    directory = lab.layout.root / "faults"
+    file = directory / "active/f1.json"
+    flat = json.loads(file.read_text())
+    nested = json.loads(file.read_text())
+    nested["notes"]["later_fields"] = {name: nested.pop(name) for name in ("ports", "slot")}
+    nested["notes"]["later_options"] = {"port": nested["options"].pop("port")}
+    nested["notes"]["pod_options"] = {"replica": nested["options"].pop("replica")}
+    file.write_text(json.dumps(nested))
+    (directory / "format").unlink()
+
+    assert records.active(lab) == [fault]
+    records.save(lab, *records.active(lab))
+    assert json.loads(file.read_text()) == flat
+    assert flat["notes"] == {"kept": "yes"}
+    assert (directory / "format").read_text() == "2\n"
