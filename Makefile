@@ -162,7 +162,7 @@ fuzz: python  ## fuzz each parser with atheris for ten minutes, or FUZZ='http2 -
 	@uv sync -q --frozen --python .venv --inexact --group fuzz
 	@python -m tests.fuzz $(FUZZ)
 
-upgrades: python  ## upgrade and downgrade a lab of each release under load; needs the git history
+upgrades: python  ## upgrade a lab of the last release under load; needs the git history
 	@$(ALL) $@
 
 security: setup  ## run and list the tests for the rows of `moorings cis`
