@@ -6,8 +6,7 @@ annotation, as a pool may change and the Service keeps what it has.
 
 from collections.abc import Iterable, Mapping
 
-from moorings_cloud.metal_annotations import ADDRESSES as ADDRESSES
-from moorings_cloud.metal_annotations import POOL as POOL
+from moorings_cloud.metal_annotations import ADDRESSES, POOL
 from moorings_core.base.addresses import parse_address
 from moorings_core.ports.cloud import LoadBalancer, Operation
 from moorings_core.ports.objects import Object, key_of, status_of

@@ -9,7 +9,6 @@ from collections.abc import AsyncIterator, Callable, Collection, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 
-from moorings_core.base.component_helpers.node_removal import MIRROR as MIRROR
 from moorings_core.base.component_helpers.node_removal import Placement, is_evictable, pinned_values
 from moorings_core.base.component_helpers.workload_health import owner_of
 from moorings_core.ports.client import Client

@@ -104,7 +104,7 @@ class ClusterObjects:
 async def _kills(client: Client) -> list[Object]:
     try:
         return [event async for event in pages_of(client, resources.EVENTS, fields=f"reason={container_restarts.KILLING}")]
-    except Forbidden:  # released commands need no such right, and the restart shows after the grace period
+    except Forbidden:  # a role need not include Events, and the restart shows after the grace period
         return []
 
 

@@ -1,6 +1,6 @@
 """The HTTP/2 connection that a client's lists and watches share; there is a second one only when the first is full or retired.
 
-Its handshake offers only `h2`, because moorings' server prefers HTTP/1.1. Where HTTP/2 is not to be had, as from an older server or
+Its handshake offers only `h2`, because moorings' server prefers HTTP/1.1. Where HTTP/2 is not to be had, as from a foreign server or
 through a proxy that ends TLS, the caller gets None and uses HTTP/1.1.
 """
 

@@ -37,7 +37,7 @@ class RolloutHealth(HealthCheck):
         try:
             with suppress(AlreadyExists):  # a concurrent command has just recorded the same
                 await self._client.create(CONFIG_MAPS, config_map)
-        except Forbidden as error:  # released commands need no such right
+        except Forbidden as error:  # a role need not allow that
             self._say(f"warning: if this command stops, a repeated one will not know what was healthy: {error}")
 
     async def resume(self) -> None:

@@ -1,6 +1,6 @@
 """Keeps a user's text as it was typed: `012345`, `1.10` and `no` get quotes wherever the cluster file expects text.
 
-That happens once, as input enters. Every later reader and rewrite then sees text, an agent of an earlier release too. A file that a
+That happens once, as input enters. Every later reader and rewrite then sees text. A file that a
 cluster already runs with must not pass through here: its values would change. `value_checks` reports those.
 """
 

@@ -78,7 +78,7 @@ class Record:
 
 
 class Listed(NamedTuple):
-    """A volume in a scan. Its claim is JSON, and stored beside its Record, in which earlier releases accept no other fields."""
+    """A volume in a scan. Its claim is JSON, and stored beside its Record."""
 
     id: Id
     size: int

@@ -7,7 +7,6 @@ from moorings_core.base import patience
 from moorings_core.base.polling import Attempts
 from moorings_core.clusters.lifecycle.ceph import recipes
 from moorings_core.clusters.lifecycle.ceph.recipes import CEPHFS_USER as CEPHFS_USER
-from moorings_core.clusters.lifecycle.ceph.recipes import MAKE_DIRECTORY as MAKE_DIRECTORY
 from moorings_core.clusters.lifecycle.ceph.recipes import RBD_USER as RBD_USER
 from moorings_core.clusters.lifecycle.ceph.recipes import cephfs_caps as cephfs_caps
 from moorings_core.clusters.lifecycle.ceph.recipes import rbd_caps as rbd_caps

@@ -22,8 +22,7 @@ from . import components, rule_text, wires
 from .records import FaultRecord, Pod
 from .rule import Rule as Rule
 from .rule import address_matches
-from .rule_text import CHANCES as CHANCES
-from .rule_text import table_name as table_name
+from .rule_text import table_name
 from .wires import Wire
 
 NEIGHBOUR_DISCOVERY = (rule_text.ARP, rule_text.NDP)

@@ -22,8 +22,7 @@ from moorings_core.kernel.nfqueue import Queue
 
 from . import detours, directions
 from .delay_line import DelayLine
-from .detour_lanes import BATCH as BATCH
-from .detour_lanes import DetourLane
+from .detour_lanes import BATCH, DetourLane
 from .directions import Direction
 from .relay_client import MESSAGE_BYTES, SOCKET
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from ipaddress import ip_address
 from typing import NamedTuple
 
-from moorings_core.client.tracing.inventory import external_addresses as external_addresses
+from moorings_core.client.tracing.inventory import external_addresses
 from moorings_labs import endpoints, name_grammar
 from moorings_labs.endpoints import BadEndpoint, Endpoint, NoSuchEndpoint
 from moorings_labs.lab import Lab, LabError

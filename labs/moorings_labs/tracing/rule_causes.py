@@ -10,12 +10,12 @@ from moorings_cni.network_policy.cluster_model import VERSIONS, cluster_policy_o
 from moorings_cni.network_policy.model import pod_of, policy_of
 from moorings_cni.network_policy.size_limits import within_limits
 from moorings_core.client import resources
+from moorings_core.client.tracing.inventory import external_addresses
 from moorings_core.ports.objects import Object, Resource, labels_of, name_of, namespace_of
 from moorings_labs.access import api_objects
 from moorings_labs.faults import records
 from moorings_labs.lab import Lab, LabError
 
-from .destinations import external_addresses
 from .network_state import NetworkState
 from .observer import RuleHit
 from .packets import Packet

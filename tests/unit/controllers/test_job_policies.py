@@ -8,9 +8,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from moorings_core.base.component_helpers.pod_failure_policy import FAILURES
 from moorings_core.client.resources import JOBS, PODS
 from moorings_core.kubernetes.controllers.job_pod_counts import INDEX
-from moorings_core.kubernetes.controllers.job_policies import FAILURES
 from moorings_core.kubernetes.controllers.job_tracking import parse_indexes
 
 from .simulator import phase

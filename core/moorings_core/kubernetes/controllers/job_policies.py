@@ -5,7 +5,7 @@ Source: upstream pkg/controller/job, success_policy.go and indexed_job_utils.go.
 
 from collections.abc import Mapping
 
-from moorings_core.base.component_helpers.pod_failure_policy import FAILURES as FAILURES
+from moorings_core.base.component_helpers.pod_failure_policy import FAILURES
 from moorings_core.base.component_helpers.pod_failure_policy import verdict as verdict
 from moorings_core.ports.objects import Object, annotations_of
 

@@ -6,7 +6,6 @@ from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.base.limits import MAX_PROBED_ADDRESSES
 from moorings_core.base.polling import Attempts
 from moorings_core.base.terminal.plans import counted
-from moorings_core.ports.errors import Forbidden
 from moorings_core.ports.losses import LossKind, Waiver, enumeration
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.probing import SKIP_ADVICE, recovery_seconds
@@ -27,11 +26,7 @@ async def record_entrances(run: SwapRun) -> None:
     if not _is_verified(run):
         return
     lost = given_up(run.losses)
-    try:
-        entrances = [entrance for entrance in await read_entrances(run.client) if lost.isdisjoint(entrance.owners)]
-    except Forbidden as error:  # the role of an earlier chart
-        await run.note(f"not verified from outside: {error}")
-        return
+    entrances = [entrance for entrance in await read_entrances(run.client) if lost.isdisjoint(entrance.owners)]
     if len(entrances) > MAX_PROBED_ADDRESSES:
         await run.note(f"only {MAX_PROBED_ADDRESSES} of {len(entrances)} addresses and routes are verified from outside")
     sample = sorted(entrances, key=lambda entrance: entrance.subject)[:MAX_PROBED_ADDRESSES]

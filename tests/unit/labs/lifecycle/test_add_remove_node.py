@@ -2,6 +2,7 @@
 
 import pytest
 
+from moorings_core.base.component_helpers.node_removal import MIRROR
 from moorings_core.client import drain
 from moorings_core.config import load_text
 from moorings_core.ports.cluster import LabNode
@@ -53,7 +54,7 @@ def volume(name, *nodes):
 
 def test_a_drain_moves_what_kubectl_drain_would_and_names_what_would_be_lost():
     pods = [
-        pod("web"), pod("daemon", "DaemonSet"), pod("static", None, annotations={drain.MIRROR: "x"}), pod("lone", None),
+        pod("web"), pod("daemon", "DaemonSet"), pod("static", None, annotations={MIRROR: "x"}), pod("lone", None),
         pod("done", None, "Succeeded"),
     ]  # fmt: skip
     work = drain.plan(

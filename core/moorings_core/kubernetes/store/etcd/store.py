@@ -97,7 +97,7 @@ class EtcdStore:
         create.success.add().request_put.key = self._meta.encode()
         create.success[0].request_put.value = revision_mapping_note(RevisionMapping())
         create.failure.add().request_range.key = self._meta.encode()
-        key = f"{self._place.prefix}format"  # a key of its own: release 0.1.0 refuses a note with more fields
+        key = f"{self._place.prefix}format"
         create.success.add(request_put=rpc.PutRequest(key=key.encode(), value=b"%d" % release.FORMATS["etcd"]))
         create.failure.add().request_range.key = key.encode()
         await self._members.start()
