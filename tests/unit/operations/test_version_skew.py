@@ -11,8 +11,8 @@ import pytest
 from moorings_core.base.release import VERSION
 from moorings_core.client.resources import BACKEND_SWAPS
 from moorings_core.clusters.install import install_checks
-from moorings_core.clusters.lifecycle import upgrade
 from moorings_core.clusters.lifecycle.errors import Refused
+from moorings_core.clusters.lifecycle.hosts import require_supported
 from moorings_core.kubernetes.api.identity_lease import ADDRESS, STATUS, IdentityLease
 from moorings_core.kubernetes.api.version_skew import OLDEST_RUNNING, is_earlier, old_processes
 from moorings_core.swaps.requests import SwapRefused, run_swap
@@ -90,9 +90,9 @@ def test_cluster_upgrade_names_the_hosts_whose_units_run_an_old_release():
         return SimpleNamespace(name=name, facts=SimpleNamespace(units=units))
 
     current = host("a", server="0.5.0-0123456789ab", agent=f"{VERSION}-0123456789ab")
-    upgrade._require_supported([current])
+    require_supported([current, host("by hand", agent="")], "upgrade")
     with pytest.raises(Refused, match=f"{REFUSAL}b: run `moorings cluster upgrade` with moorings 0.5.0 first"):
-        upgrade._require_supported([current, host("b", agent="0.4.0-0123456789ab")])
+        require_supported([current, host("b", agent="0.4.0-0123456789ab")], "upgrade")
 
 
 def test_install_takes_a_service_as_running_only_while_its_port_is_open():

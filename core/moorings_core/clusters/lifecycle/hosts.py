@@ -3,10 +3,12 @@
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from moorings_core.kubernetes.api import version_skew
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.machines import NODE, SERVER, HostConfig
 
 from .cluster_text import has_own_etcd
+from .errors import Refused
 from .host_facts import HostFacts
 from .membership import RELEASES, Roster
 from .ssh import Connection
@@ -88,6 +90,18 @@ class Host:
 def program(release: str) -> str:
     """Return the path of `moorings` in a release."""
     return f"{RELEASES}/{release}/bin/moorings"
+
+
+def require_supported(hosts: Iterable[Host], verb: str) -> None:
+    """Raise Refused if the units of some hosts run a release that is too old. verb: that of `moorings cluster`."""
+    if names := [host.name for host in hosts if any(_is_too_old(host.facts.units.get(role, "")) for role in ("server", "agent"))]:
+        advice = f"run `moorings cluster {verb}` with moorings {version_skew.OLDEST_RUNNING} first"
+        raise Refused(f"{version_skew.complaint(names)}: {advice}")
+
+
+def _is_too_old(release: str) -> bool:
+    """The name of a release begins with its version. A unit that was installed by hand has no such name."""
+    return bool(release) and version_skew.is_too_old(release.partition("-")[0])
 
 
 def by_name(hosts: Iterable[Host]) -> dict[str, Host]:

@@ -16,14 +16,13 @@ from moorings_core.base.threads import in_thread
 from moorings_core.client.http import HttpClient
 from moorings_core.client.rollout_health import RolloutHealth
 from moorings_core.config import installation
-from moorings_core.kubernetes.api import version_skew
 
 from .ceph.redundancy import await_redundancy
 from .cloud_access import CloudAccess
 from .cluster_text import ClusterFile
 from .errors import NotCreated, Refused, StepFailed, listing
 from .host_setup import install_packages
-from .hosts import Host, by_name, program, servers_of
+from .hosts import Host, by_name, program, require_supported, servers_of
 from .infrastructure_steps import resource_step
 from .membership import RELEASES
 from .parallel import for_all
@@ -50,7 +49,7 @@ async def upgrade(file: ClusterFile, options: Options, review: Review) -> None:
             await access.repair()
             survey = await access.survey()
         hosts = await installed_hosts(session, survey)
-        _require_supported(hosts)
+        require_supported(hosts, "upgrade")
         pending = [host for host in hosts if _releases(host) | {host.facts.current} != {bundles.of(host).release}]
         pending.sort(key=lambda host: (not _is_unsettled(host), not host.is_server, host.name))
         steps = [PlanStep(f"host {host.name}", f"{host.facts.current} -> {bundles.of(host).release}", Method.RESTART) for host in pending]
@@ -159,14 +158,6 @@ async def installed_hosts(session: Session, survey: Survey) -> list[Host]:
     if missing := [*missing, *(host.name for host in survey.hosts if not host.is_installed)]:
         raise Refused(f"the cluster differs from the file in {', '.join(missing)}: run `moorings apply -f {file.path}` first")
     return survey.hosts
-
-
-def _require_supported(hosts: Sequence[Host]) -> None:
-    """The name of a release on a host begins with its version."""
-    names = [host.name for host in hosts if any(name and version_skew.is_too_old(name.partition("-")[0]) for name in _releases(host))]
-    if names:
-        advice = f"run `moorings cluster upgrade` with moorings {version_skew.OLDEST_RUNNING} first"
-        raise Refused(f"{version_skew.complaint(names)}: {advice}")
 
 
 async def _stage(session: Session, bundles: Bundles, host: Host) -> None:

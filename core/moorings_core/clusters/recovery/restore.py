@@ -25,7 +25,7 @@ from moorings_core.clusters.lifecycle.cluster_text import ClusterFile
 from moorings_core.clusters.lifecycle.errors import Refused, StepFailed, listing
 from moorings_core.clusters.lifecycle.etcd import is_own_etcd
 from moorings_core.clusters.lifecycle.growth import Growth
-from moorings_core.clusters.lifecycle.hosts import Host, by_name
+from moorings_core.clusters.lifecycle.hosts import Host, by_name, require_supported
 from moorings_core.clusters.lifecycle.local_files import work_directory
 from moorings_core.clusters.lifecycle.server_data import ASIDE
 from moorings_core.clusters.lifecycle.server_set import ServerSet
@@ -100,6 +100,7 @@ class Restore:
                 return None
             review = replace(review, output="text", write=review.report)  # JSON has room for one plan
             await growth.open_access()
+        require_supported(growth.hosts, "restore")  # hosts that have survived keep their release
         is_accepted = review.accepts(Plan(self._title, await self._plan()))
         if cloud := self._session.cloud:
             await in_thread(partial(review_account, cloud, review, has_bucket=bool(growth.bucket.url)))

@@ -14,8 +14,6 @@ from moorings_core.base.polling import Attempts
 from moorings_core.clusters.lifecycle.errors import StepFailed, listing
 from moorings_core.clusters.lifecycle.hosts import Host, by_name
 from moorings_core.clusters.lifecycle.parallel import for_all
-from moorings_core.clusters.lifecycle.ssh import ScriptFailed
-from moorings_core.kubernetes.api.version_skew import OLDEST_RUNNING
 from moorings_core.ports.objects import Key, Object
 
 POLL_SECONDS = 2.0
@@ -67,13 +65,7 @@ async def scan(hosts: Sequence[Host], drivers: Collection[str], seconds: float) 
     async def ask(host: Host) -> None:
         command = [host.moorings("agent" if host.is_node else "server"), "volume", "scan", "-o", "json"]
         script = f'answer=$({shlex.join(command)}) || test -n "$answer"\nprintf %s "$answer"\n'  # 1 also stands for a silent driver
-        try:
-            answers[host.name] = json.loads(await host.connection.read(script))
-        except ScriptFailed as error:
-            if "no such command" not in str(error).lower():
-                raise
-            advice = f"run `moorings cluster upgrade --skip-health-check` with moorings {OLDEST_RUNNING} first"
-            raise StepFailed(f"its release can't list volumes: {advice}") from None
+        answers[host.name] = json.loads(await host.connection.read(script))
 
     async for _ in Attempts(seconds, POLL_SECONDS):
         await for_all("looking for surviving volumes", by_name(hosts), ask)
