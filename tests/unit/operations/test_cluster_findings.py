@@ -39,11 +39,10 @@ def test_each_problem_of_a_node_is_named():
     assert attention(findings.nodes(nodes)) == ["b is not Ready: why", "c has DiskPressure", "c: ipvs"]
 
 
-@pytest.mark.parametrize(("days", "warnings"), [(31, 1), (29, 2)])
+@pytest.mark.parametrize(("days", "warnings"), [(31, 0), (29, 1)])
 def test_certificates_need_attention_in_their_last_month(days, warnings):
     ends = {"ca.crt": NOW.timestamp() + 9e7, "server.crt": NOW.timestamp() + days * 86400}
-    event = {"involvedObject": {"kind": "Node", "name": "a"}, "message": "expires"}
-    assert len(attention(findings.certificates(ends, [event, event], "s", NOW))) == warnings
+    assert len(attention(findings.certificates(ends, "s", NOW))) == warnings
 
 
 @pytest.mark.parametrize(

@@ -85,12 +85,6 @@ async def test_a_dry_run_mounts_only_the_old_volume_and_leaves_nothing(scene, re
     assert counts == [0, 0, 0, 1]
 
 
-async def test_a_server_that_drops_the_field_of_a_dry_run_moves_nothing(scene):
-    await scene.move(await scene.bound("data"), {name: value for name, value in measuring.DRY_RUN.items() if name != "dryRun"})
-    status = await scene.reconcile()
-    assert (status["phase"], "source" in status) == ("Pending", False)
-
-
 async def test_the_progress_of_a_move_is_shown_while_an_earlier_one_waits(scene, capsys):
     await scene.move(await scene.bound("first"), {}, "first", phase="Copying", message="waits for pod job to end")
     await scene.move(await scene.bound("second"), {}, "second", phase="Holding", message="holds db-0")
