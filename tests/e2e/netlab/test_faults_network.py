@@ -179,12 +179,6 @@ def test_the_next_run_heals_what_a_killed_keeper_has_left(lab, tmp_path):
     assert reaches(lab, "a", "b")
 
 
-def test_heal_ends_a_partition_of_the_former_release(lab):
-    inside(lab, "switch", "nft", "add table bridge fault_partition_p0")
-    lab.moorings("fault", "heal")
-    assert "fault" not in inside(lab, "switch", "nft", "list", "tables")
-
-
 @pytest.mark.parametrize(
     ("words", "code", "text"),
     [

@@ -42,6 +42,7 @@ class Host:
         self.run = run
         self.directory = run / dns_standby.DIRECTORY
         self.directory.mkdir()
+        (self.directory / dns_standby.AGENT_LOCK).touch()
 
     def open_socket(self, family=socket.AF_INET, kind=socket.SOCK_DGRAM):
         return call_in(self.lab.node, lambda: socket.socket(family, kind))

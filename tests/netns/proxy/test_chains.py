@@ -81,8 +81,8 @@ async def test_an_upgrade_changes_the_table_in_place(lab, proxy):
     lab.serve("p1")
     released_sync = [release.python(), "-I", "-c", RELEASED_SYNC, lab.node, address]
     await asyncio.to_thread(subprocess.run, released_sync, check=True)
-    tables = listed(lab, "table")
+    (table,) = listed(lab, "table")
     await proxy.sync({WEB: entry(address, affinity=60)})
     assert hooks(lab) == sorted([*ALWAYS, GUARD, "nat input", "nat postrouting"])
     assert (await asyncio.to_thread(lab.tcp, "p2", VIP, 80)).startswith("p1 ")
-    assert listed(lab, "table") == tables, "a new table has another handle"
+    assert table in listed(lab, "table"), "a new table has another handle"

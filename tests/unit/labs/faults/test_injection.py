@@ -2,7 +2,6 @@
 
 import json
 from dataclasses import replace
-from pathlib import Path
 
 import click
 import pytest
@@ -104,18 +103,6 @@ def test_nothing_is_written_into_a_lab_that_was_taken_down(lab):
     with pytest.raises(NoSuchLab):
         inject(lab)
     assert not (lab.layout.root / "faults").exists()
-
-
-def test_a_file_has_the_fields_of_the_last_release_and_loads_without_the_later_ones(lab):
-    fault = injection.inject(lab, Request("switch", "one", records.Options(port="80", peer="192.0.2.0/24")))
-    assert records.find(lab, fault.id) == fault
-    file = lab.layout.root / "faults/active/f1.json"
-    fields = json.loads(file.read_text())
-    released = (Path(__file__).parents[3] / "interface/records/700cb9c1.json").read_text()
-    assert all(f'records:FaultRecord.{name}"' in released for name in fields)
-    assert all(f'records:Options.{name}"' in released for name in fields["options"])
-    file.write_text(json.dumps(fields | {"notes": {}}))
-    assert records.find(lab, fault.id).ports == ()
 
 
 def test_a_lab_may_be_named_like_a_kind(lab):

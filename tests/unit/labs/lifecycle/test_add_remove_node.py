@@ -9,8 +9,8 @@ from moorings_core.ports.cluster import LabNode
 from moorings_labs import layout
 from moorings_labs.layout import MAX_NODES, Layout, NoSubnet, State
 from moorings_labs.lifecycle import add_remove_node
-from moorings_labs.networking.network import position
 from moorings_labs.node import node_overrides
+from moorings_labs.topology.derivation import position
 from moorings_testing import builders
 
 STATE = State("demo", 7, (("server", "100.64.7.10"), ("node-1", "100.64.7.11"), ("node-3", "100.64.7.13")))
