@@ -26,6 +26,7 @@ from moorings_core.kernel.rtnetlink import Monitor, RtnetlinkError
 from moorings_core.kernel.rtnetlink.monitor import is_of_peer
 from moorings_core.network.announcements import view_of
 from moorings_core.network.peers import facts, read, spec_ranges
+from moorings_core.ports.backend import require_base
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.network import Attachment, NetworkBackend, NetworkError, NotReady, Transport
@@ -438,7 +439,7 @@ class CniComponent:
         except MooringsError:
             return None
         parameters = self._parameters if parameters is None else parameters
-        return backend.transport(self._context, parameters) if isinstance(backend, NetworkBackend) else None
+        return require_base(backend.transport(self._context, parameters), Transport) if isinstance(backend, NetworkBackend) else None
 
 
 def _is_in_effect(config: NetworkConfig, parameter: str) -> bool:

@@ -10,7 +10,7 @@ from moorings_core.client.informer import Informer
 from moorings_core.network.announcements import view_of
 from moorings_core.network.peer_cache import PeerCache
 from moorings_core.network.peers import read
-from moorings_core.ports.network import NetworkError, Peer, PeerChange, Transport, TunnelTransport
+from moorings_core.ports.network import NetworkError, Peer, PeerChange, Transport
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object
 
@@ -78,7 +78,7 @@ class PeerAddresses:
     ) -> None:
         self._context, self._nodes, self._masquerade, self._transport_of = context, nodes, masquerade, transport_of
         self._agreed = PeerCache(context.name, context.addresses)
-        self._tunnels: list[TunnelTransport] = []
+        self._senders: list[Transport] = []
         self._changed, self._turn = asyncio.Event(), asyncio.Lock()
         self.of_nodes = NodeAddresses(context.pod_cidrs)
         self._has_written_nodes = False
@@ -103,9 +103,9 @@ class PeerAddresses:
                 return
             self.of_nodes.use(self._context.pod_cidrs)
             await self._update_nodes()
-            change = await self._agreed.update(mine, self._nodes.items.values(), self._context.pod_cidrs, self._tunnels)
+            change = await self._agreed.update(mine, self._nodes.items.values(), self._context.pod_cidrs, self._senders)
             if change is None:
-                self._tunnels = self._tunnels_of(mine)
+                self._senders = self._senders_of(mine)
             if change is None or any(change):
                 await asyncio.to_thread(self._write, change)
 
@@ -116,9 +116,9 @@ class PeerAddresses:
             self._has_written_nodes = True
             await asyncio.to_thread(self._change, before, node_contents(added))
 
-    def _tunnels_of(self, mine: Object) -> list[TunnelTransport]:
+    def _senders_of(self, mine: Object) -> list[Transport]:
         sending = view_of(mine).sends or {self._context.config.network.backend}
-        return [each for each in map(self._transport_of, sorted(sending)) if isinstance(each, TunnelTransport)]
+        return [each for each in map(self._transport_of, sorted(sending)) if each is not None]
 
     def _write(self, change: PeerChange | None) -> None:
         found = self._agreed.view(peers=change is None)
@@ -133,7 +133,8 @@ class PeerAddresses:
 
     def _contents(self, own: Peer, peers: Sequence[Peer]) -> Contents:
         """A node's addresses count only where it can route back to pods."""
-        if not self._tunnels:
+        tunnelled = [ends for each in self._senders if (ends := each.tunnelled(own, peers)) is not None]
+        if not tunnelled:
             return peer_contents([address for peer in peers for address in peer.addresses])
-        ends = frozenset[str]().union(*(tunnel.tunnelled(own, peers) for tunnel in self._tunnels))
+        ends = frozenset[str]().union(*tunnelled)
         return peer_contents(ends, ends)

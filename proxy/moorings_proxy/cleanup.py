@@ -11,8 +11,9 @@ from typing import TypeVar
 
 from moorings_core.base.component_helpers import dns_standby
 from moorings_core.config import backends
+from moorings_core.ports.backend import require_base
 from moorings_core.ports.cleanup import CleanupContext, Removal
-from moorings_core.ports.proxy import InspectableProxy, Proxy, ProxySettings, StandaloneProxy
+from moorings_core.ports.proxy import Proxy, ProxySettings, StandaloneProxy
 
 from .standalone.cleanup import clean_up
 
@@ -40,12 +41,12 @@ def _remove_standby(run: Path) -> None:
 
 
 async def _parts(proxy: Proxy) -> Sequence[str]:
-    return proxy.installed() if isinstance(proxy, InspectableProxy) else ()
+    return proxy.installed() or ()
 
 
 def _use(backend: StandaloneProxy, context: CleanupContext, work: Callable[[Proxy], Awaitable[T]]) -> T:
     async def opened() -> T:
-        proxy = backend.standalone(ProxySettings(cgroup=context.cgroup))
+        proxy = require_base(backend.standalone(ProxySettings(cgroup=context.cgroup)), Proxy)
         try:
             return await work(proxy)
         finally:

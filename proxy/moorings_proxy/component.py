@@ -16,9 +16,10 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICE_CIDRS, SERVICES
 from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.kernel import malloc_trim
+from moorings_core.ports.backend import require_base
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Key, Object
-from moorings_core.ports.proxy import Delta, NodePortProxy, PreparingProxy, Proxy, ProxyError, ProxySettings, ServiceEntry
+from moorings_core.ports.proxy import Delta, Proxy, ProxyError, ProxySettings, ServiceEntry
 from moorings_core.ports.simulation import REAL_NODES
 
 from . import sync_metrics
@@ -108,7 +109,7 @@ class ProxyComponent:
 
     async def run(self) -> None:
         """Serve until cancelled. Raises what the backend raises when it cannot work at all."""
-        proxy = self._make(self._settings)
+        proxy = require_base(self._make(self._settings), Proxy)
         try:
             if self._leaving.is_set():  # only what an earlier start has left in the kernel is to go
                 await self._hand_over(proxy)
@@ -164,8 +165,7 @@ class ProxyComponent:
     async def _start(self, proxy: Proxy) -> None:
         for informer in (self._services, self._slices, self._nodes, self._cidrs):
             await informer.synced(timeout=3600)
-        if isinstance(proxy, PreparingProxy):
-            await proxy.prepare()
+        await proxy.prepare()
         await self._take_ranges(proxy)
         await self._pass_nodes(proxy)
         self._look_around()
@@ -287,8 +287,7 @@ class ProxyComponent:
 
     async def _pass_nodes(self, proxy: Proxy) -> None:
         self._has_new_addresses = False
-        if isinstance(proxy, NodePortProxy):
-            await proxy.set_nodes(self._node_addresses.all())
+        await proxy.set_nodes(self._node_addresses.all())
 
     def _entry(self, name: Key) -> ServiceEntry | None:
         entry = self._entries.get(name, self._place)

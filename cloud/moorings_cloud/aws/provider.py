@@ -7,7 +7,7 @@ from typing import Any
 from moorings_cloud.engine.errors import InvalidConfiguration
 from moorings_cloud.engine.intents import Intent
 from moorings_cloud.engine.model import Observed, Resource, ResourceKey
-from moorings_cloud.engine.provider import ClusterView, Instance, Quota, ResourceType
+from moorings_cloud.engine.provider import ClusterView, Instance, Provider, Quota, ResourceType
 from moorings_core.ports.objects import Object
 
 from .access import LBC_CLASS, closed_balancers
@@ -30,7 +30,7 @@ SETTLE_SECONDS = 2.0
 """How long a request of a process that has ended may still take effect: AWS carries out at once what it has received"""
 
 
-class AwsProvider:
+class AwsProvider(Provider):
     """AWS in one region and VPC. parameters: as `parameters.AWS` declares them; cluster: UID of the namespace kube-system."""
 
     name = "aws"

@@ -5,6 +5,7 @@ from typing import Any, Protocol
 
 from moorings_cloud.engine.provider import Provider
 from moorings_core.config.parameters import is_routed_outside
+from moorings_core.ports.backend import require_base
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.node import NodeContext
@@ -36,7 +37,7 @@ def create(
         return None
     return CloudController(
         context.client,
-        lambda cluster: create_provider(parameters, cluster=cluster),
+        lambda cluster: require_base(create_provider(parameters, cluster=cluster), Provider),
         context.config.name,
         routes=needs_routes(context.config, parameters),
     )

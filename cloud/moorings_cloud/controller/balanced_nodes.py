@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Mapping
 from typing import Any
 
-from moorings_cloud.engine.provider import ClusterView, HasMachinesInFacts, MembersByNode
+from moorings_cloud.engine.provider import ClusterView, MembersByNode
 from moorings_core.ports.objects import Object, name_of
 
 from .context import Cloud
@@ -54,8 +54,7 @@ class BalancedNodes:
 
     def _count(self, nodes: Mapping[str, Object | None]) -> None:
         provider, view = self._cloud.provider, ClusterView(self._cloud.cluster, self._cloud.name, (), self._facts)
-        if isinstance(provider, HasMachinesInFacts):
-            self.has_unknown |= any(provider.lacks_machine(node, view) for node in nodes.values() if node is not None)
+        self.has_unknown |= any(provider.lacks_machine(node, view) for node in nodes.values() if node is not None)
         if isinstance(provider, MembersByNode):
             kinds = {name: provider.node_kind(node, view) for name, node in nodes.items() if node is not None}
             self._counts -= Counter(self._kinds.pop(name) for name in nodes if name in self._kinds)

@@ -6,7 +6,7 @@ from functools import partial
 from itertools import islice
 from typing import NamedTuple
 
-from moorings_cloud.engine.provider import FindsAddresses, FindsMachines
+from moorings_cloud.engine.provider import Provider
 from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.ports.cloud import UNINITIALIZED
 from moorings_core.ports.objects import Object, name_of, status_of
@@ -29,7 +29,7 @@ class Answer(NamedTuple):
 
 
 class MachineLookup:
-    """Looks up machines with a provider that `FindsMachines`."""
+    """Looks up machines without listing all of them."""
 
     def __init__(self, cloud: Cloud) -> None:
         self._cloud = cloud
@@ -40,7 +40,7 @@ class MachineLookup:
     async def find(self, names: Collection[str]) -> Answer | None:
         """Return the machines of nodes, or None if all machines have to be listed. Raises CloudError."""
         provider = self._cloud.provider
-        if len(names) > MOST_NODES or not isinstance(provider, FindsMachines):
+        if len(names) > MOST_NODES:
             return None
         ready = list(islice(self._ready, READY_NODES))
         asked = [_identity(node) for node in self._nodes({*names, *ready})]
@@ -55,16 +55,16 @@ class MachineLookup:
             return set()
         return {name_of(node) for node in nodes if fate(node, machines.of(node), self._cloud.provider.name) == "delete"}
 
-    async def _read(self, provider: FindsMachines, asked: Sequence[tuple[str, str]]) -> Machines:
+    async def _read(self, provider: Provider, asked: Sequence[tuple[str, str]]) -> Machines:
         ids = [provider_id for _, provider_id in asked if provider_id]
         names = [name for name, provider_id in asked if not provider_id]
         instances = await self._cloud.stacks.call(partial(provider.instances_of, ids, names))
         machines = Machines(instances)
         unnamed = [node for node in self._nodes(names) if has_taint(node, UNINITIALIZED) and machines.of(node) is None]
         addresses = [address for node in unnamed for address in _internal_ipv4(node)]
-        if not (addresses and isinstance(provider, FindsAddresses)):
+        at_addresses = await self._cloud.stacks.call(partial(provider.instances_at, addresses)) if addresses else ()
+        if not at_addresses:
             return machines
-        at_addresses = await self._cloud.stacks.call(partial(provider.instances_at, addresses))
         return Machines([*instances, *at_addresses], self._cloud.nodes.items.values())
 
     def _nodes(self, names: Iterable[str]) -> list[Object]:

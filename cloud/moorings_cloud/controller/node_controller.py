@@ -7,7 +7,6 @@ from contextlib import suppress
 from functools import partial
 
 from moorings_cloud.engine.errors import CloudError
-from moorings_cloud.engine.provider import ListsSomeMachines
 from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.base.log import RepeatFilter, get_logger
 from moorings_core.client.events import EventRecorder
@@ -215,7 +214,7 @@ class NodeController:
         """Return the deletions of Nodes whose machines are in no list, and nowhere else. Raises CloudError."""
         provider, found = self._cloud.provider, list[Delete]()
         ids = [node["spec"]["providerID"] for node in nodes]
-        there = await self._cloud.stacks.call(partial(provider.existing, ids)) if ids and isinstance(provider, ListsSomeMachines) else ()
+        there = await self._cloud.stacks.call(partial(provider.existing, ids)) if ids else ()
         for node in nodes:
             name, uid = name_of(node), uid_of(node)
             if node["spec"]["providerID"] not in there:

@@ -4,7 +4,6 @@ from collections.abc import Sequence
 from functools import partial
 
 from moorings_cloud.engine.plan import Step
-from moorings_cloud.engine.provider import ChecksMachines
 from moorings_core.client.cloud_view import addresses_of
 from moorings_core.client.resources import SERVICES
 from moorings_core.ports.cloud import Outlook
@@ -31,7 +30,7 @@ async def outlook(cloud: Cloud, *, routes: bool) -> Outlook:
 async def _mismatched_nodes(cloud: Cloud) -> dict[str, str]:
     provider = cloud.provider
     nodes = [node for node in cloud.nodes.items.values() if is_of(node, provider.name)]
-    if not nodes or not isinstance(provider, ChecksMachines):
+    if not nodes:
         return {}
     reasons = await cloud.stacks.call(partial(provider.mismatched, nodes))
     return {f"node {name}": reason for name, reason in sorted(reasons.items())}

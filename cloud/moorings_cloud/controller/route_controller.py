@@ -14,7 +14,7 @@ from typing import Any
 
 from moorings_cloud.engine.errors import CloudError
 from moorings_cloud.engine.model import Resource, ResourceKey
-from moorings_cloud.engine.provider import ChecksPodNetwork, ClusterView, RoutesByNode
+from moorings_cloud.engine.provider import ClusterView, RoutesByNode
 from moorings_core.base.log import get_logger
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import NODES
@@ -143,14 +143,12 @@ class RouteController:
 
     async def _unroutable(self, nodes: Sequence[Object]) -> Mapping[str, str]:
         provider = self._cloud.provider
-        return (
-            await self._cloud.stacks.call(partial(provider.unroutable, nodes)) if nodes and isinstance(provider, ChecksPodNetwork) else {}
-        )
+        return await self._cloud.stacks.call(partial(provider.unroutable, nodes)) if nodes else {}
 
     async def _warn(self, nodes: Sequence[Object]) -> None:
         """Tell nodes that pods probably can't reach them. Two peers are enough: one of them is another node."""
         provider = self._cloud.provider
-        if not nodes or not isinstance(provider, ChecksPodNetwork):
+        if not nodes:
             return
         peers = list(islice((node for node in self._cloud.nodes.items.values() if is_of(node, provider.name)), 2))
         try:

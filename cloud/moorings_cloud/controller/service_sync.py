@@ -9,7 +9,7 @@ from contextlib import suppress
 
 from moorings_cloud.engine.errors import AccessDenied, CloudError, ForeignResource, InvalidConfiguration, QuotaExceeded, ResourceInUse
 from moorings_cloud.engine.model import Observed, Resource
-from moorings_cloud.engine.provider import ClosesLoadBalancers, ClusterView
+from moorings_cloud.engine.provider import ClusterView
 from moorings_cloud.engine.stacks import StackError
 from moorings_core.base.log import get_logger
 from moorings_core.client.events import EventRecorder
@@ -165,8 +165,6 @@ class ServiceSync:
 
     async def _close_if_too_open(self, stack: str, service: Object, view: ClusterView) -> None:
         """Close a load balancer that could not be updated, if it admits clients that its Service excludes. Raises CloudError."""
-        if not isinstance(self._provider, ClosesLoadBalancers):
-            return
         observed = self._stacks.inventory.stack(stack)
         if changes := self._provider.closure(service, observed, view):
             await self._stacks.apply(stack, [resource for resource in changes.values() if resource], only=changes.keys())

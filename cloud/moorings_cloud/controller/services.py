@@ -11,7 +11,7 @@ FINALIZER = "service.kubernetes.io/load-balancer-cleanup"
 
 def classes_of(provider: Provider) -> frozenset[str]:
     """Return every loadBalancerClass that is a provider's: its own, and those of other controllers of that cloud."""
-    return frozenset((provider.load_balancer_class, *getattr(provider, "other_classes", ())))
+    return frozenset((provider.load_balancer_class, *provider.other_classes))
 
 
 def stack_of(service: Object) -> str:

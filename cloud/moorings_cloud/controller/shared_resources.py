@@ -9,7 +9,7 @@ from contextlib import suppress
 
 from moorings_cloud.engine.errors import CloudError, InvalidConfiguration
 from moorings_cloud.engine.model import Resource
-from moorings_cloud.engine.provider import ClusterView, Provider, SharesByKind
+from moorings_cloud.engine.provider import ClusterView, Provider
 from moorings_cloud.engine.stacks import Stacks
 from moorings_core.ports.objects import Object
 
@@ -129,7 +129,6 @@ class SharedResources:
         return True
 
     def _key(self, stack: str, service: Object) -> Hashable:
-        if isinstance(self._provider, SharesByKind):
-            with suppress(Exception):  # reported where its own load balancer is built
-                return self._provider.sharing_key(service)
+        with suppress(Exception):  # reported where its own load balancer is built
+            return self._provider.sharing_key(service)
         return stack

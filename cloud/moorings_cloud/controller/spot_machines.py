@@ -7,9 +7,9 @@ Source: Compute Engine, "Spot VMs" (termination action STOP); EC2, "Behavior of 
 from functools import partial
 
 from moorings_cloud.engine.errors import CloudError
-from moorings_cloud.engine.provider import StartsMachines
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.keyed_worker import KeyedWorker
+from moorings_core.ports.backend import Unsupported
 from moorings_core.ports.objects import Object, name_of
 
 from .context import Cloud
@@ -34,11 +34,13 @@ class SpotMachines:
     async def _start(self, name: str) -> None:
         node = self._cloud.nodes.get(name)
         provider = self._cloud.provider
-        if node is None or not is_to_be_started(node) or not isinstance(provider, StartsMachines):
+        if node is None or not is_to_be_started(node):
             return
         machine = node["spec"]["providerID"]
         try:
             await self._cloud.stacks.call(partial(provider.start_machine, machine))
+        except Unsupported:
+            return
         except CloudError as error:
             self._events.event(node, "Warning", "MachineNotStarted", f"Starting {machine} failed, retrying: {error}", every=600)
             raise

@@ -4,11 +4,13 @@ Building is pure. Everything else blocks and is called from threads, several at 
 and raises CloudError.
 """
 
+from abc import ABC, abstractmethod
 from collections.abc import Collection, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple, Protocol, runtime_checkable
 
-from moorings_core.ports.objects import Object
+from moorings_core.ports.backend import Unsupported
+from moorings_core.ports.objects import Object, uid_of
 
 from .intents import Intent
 from .members import MemberChange
@@ -92,82 +94,97 @@ class ResourceTypes(Protocol):
         """Wait until calls that an earlier process has begun can't take effect any more."""
 
 
-class Provider(ResourceTypes, Protocol):
-    """One cloud, as the controllers need it."""
+class Provider(ABC):
+    """One cloud, as the controllers need it. It is also a `ResourceTypes`. The abstract methods are required."""
 
+    name: str
+    types: Mapping[str, ResourceType]
     load_balancer_class: str
-    """The loadBalancerClass of Services that are this provider's beside those without one. `other_classes`, a set that a provider may have,
-    holds those of other controllers of the same cloud, which users have in their manifests"""
+    """The loadBalancerClass of Services that are this provider's beside those without one."""
+    other_classes: frozenset[str] = frozenset()
+    """The classes of other controllers of the same cloud, which users have in their manifests."""
 
+    @abstractmethod
+    def settle(self, intents: Sequence[Intent]) -> None:
+        """See `ResourceTypes`."""
+
+    @abstractmethod
     def read_facts(self) -> Any:
         """Return what building has to know of the cloud, such as subnets and zones."""
 
+    @abstractmethod
     def load_balancer(self, service: Object, view: ClusterView) -> Sequence[Resource]:
         """Return the resources of a Service of type LoadBalancer. Pure. Raises InvalidConfiguration with what the user can do."""
 
+    @abstractmethod
     def shared(self, services: Sequence[Object], view: ClusterView) -> Sequence[Resource]:
         """Return what the load balancers of these Services share, such as groups of instances; () without any. Pure."""
 
+    @abstractmethod
     def routes(self, nodes: Sequence[Object], view: ClusterView) -> Sequence[Resource]:
         """Return the routes to the pod ranges of nodes, () where the network needs none. Pure."""
 
+    @abstractmethod
     def ingress(self, service: Object, observed: Sequence[Observed]) -> Sequence[Object]:
         """Return status.loadBalancer.ingress for the resources of a Service, () while they don't serve yet. Pure."""
 
+    @abstractmethod
     def warnings(self, service: Object) -> Sequence[str]:
         """Return what a Service asks for and does not get here, such as annotations that are not supported. Pure."""
 
+    @abstractmethod
     def instances(self) -> Sequence[Instance]:
         """Return all machines that may be nodes of the cluster."""
 
+    @abstractmethod
     def quotas(self) -> Sequence[Quota]:
         """Return the quotas that the resources here count towards."""
 
-
-@runtime_checkable
-class SharesByKind(Protocol):
-    """A provider that can say what of a Service its shared resources depend on.
-
-    Without it they are planned anew for each Service that comes, goes or changes.
-    """
-
     def sharing_key(self, service: Object) -> Hashable:
         """Return a value that Services have in common of which `shared` needs to see only one, as "internal" or "external". Pure."""
-
-
-@runtime_checkable
-class ListsSomeMachines(Protocol):
-    """A provider whose `instances` leaves out places where a node may be nevertheless, such as another VPC."""
+        return uid_of(service)
 
     def existing(self, provider_ids: Sequence[str]) -> Collection[str]:
-        """Return those of these machines that exist, wherever they are. Raises CloudError."""
-
-
-@runtime_checkable
-class FindsMachines(Protocol):
-    """A provider that can look up single machines. Without it all are listed when a node arrives or is lost."""
+        """Return those of these machines that exist, also where `instances` does not look, such as in another VPC. Raises CloudError."""
+        return ()
 
     def instances_of(self, provider_ids: Sequence[str], names: Sequence[str]) -> Sequence[Instance]:
         """Return at least those of `instances` that have one of these providerIDs or names, which are at most 50 in all.
 
         A machine that is left out counts as deleted. Raises CloudError.
         """
-
-
-@runtime_checkable
-class FindsAddresses(Protocol):
-    """A provider whose machines are often not named like their nodes. Without it such a node waits for the next list of all machines."""
+        return self.instances()
 
     def instances_at(self, addresses: Sequence[str]) -> Sequence[Instance]:
-        """Return the machines that have one of these internal addresses. Raises CloudError."""
-
-
-@runtime_checkable
-class StartsMachines(Protocol):
-    """A provider whose spot machines are started again after a preemption."""
+        """Return the machines that have one of these internal addresses, for nodes not named like their machine. Raises CloudError."""
+        return ()
 
     def start_machine(self, provider_id: str) -> None:
-        """Start a stopped machine; one that runs is no error. Raises CloudError, as when there is no capacity."""
+        """Start a preempted spot machine; one that runs is no error. Raises CloudError, as when there is no capacity."""
+        raise Unsupported(f"{self.name} does not start machines")
+
+    def unroutable(self, nodes: Sequence[Object]) -> Mapping[str, str]:
+        """Return, by node name, why a node's routes can't work, although the cloud accepts them."""
+        return {}
+
+    def network_warnings(self, nodes: Sequence[Object], peers: Sequence[Object]) -> Mapping[str, str]:
+        """Return, by node name, why the pods on some other nodes probably can't reach a node."""
+        return {}
+
+    def mismatched(self, nodes: Sequence[Object]) -> Mapping[str, str]:
+        """Return, by node name, why the resources would miss a node's machine. Raises CloudError."""
+        return {}
+
+    def lacks_machine(self, node: Object, view: ClusterView) -> bool:
+        """Whether the facts don't have a node's machine, so that they have to be read again. Pure."""
+        return False
+
+    def closure(self, service: Object, observed: Sequence[Observed], view: ClusterView) -> Mapping[ResourceKey, Resource | None]:
+        """Return what closes a load balancer that can't be updated, and admits more clients than its Service allows. Pure.
+
+        The result has the resources to change, with None for those to delete. It is empty if no client is wrongly admitted.
+        """
+        return {}
 
 
 @runtime_checkable
@@ -182,25 +199,6 @@ class RoutesByNode(Protocol):
 
 
 @runtime_checkable
-class ChecksPodNetwork(Protocol):
-    """A provider that can tell where the cloud drops the packets of pods. Its methods return reasons by node name, or raise CloudError."""
-
-    def unroutable(self, nodes: Sequence[Object]) -> Mapping[str, str]:
-        """Return the nodes whose routes can't work, although the cloud accepts them."""
-
-    def network_warnings(self, nodes: Sequence[Object], peers: Sequence[Object]) -> Mapping[str, str]:
-        """Return the nodes that the pods on some other nodes probably can't reach."""
-
-
-@runtime_checkable
-class ChecksMachines(Protocol):
-    """A provider whose parameters say which machines its resources are for."""
-
-    def mismatched(self, nodes: Sequence[Object]) -> Mapping[str, str]:
-        """Return, by node name, why the resources would miss a node's machine. Raises CloudError."""
-
-
-@runtime_checkable
 class MembersByNode(Protocol):
     """A provider whose resources list nodes only by `Resource.members`. Without it whole lists are compared when a node changes."""
 
@@ -212,27 +210,11 @@ class MembersByNode(Protocol):
 
 
 @runtime_checkable
-class HasMachinesInFacts(Protocol):
-    """A provider whose facts describe machines. They are read again when a node comes that is newer than they."""
-
-    def lacks_machine(self, node: Object, view: ClusterView) -> bool:
-        """Whether the facts don't have a node's machine. Pure."""
-
-
-@runtime_checkable
 class ChangesMembers(Protocol):
     """The type of resources that have `Resource.members`."""
 
     def change_members(self, name: str, outputs: Mapping[str, str], change: MemberChange, token: str) -> None:
         """Add members, then remove others. After a CloudError the whole list goes to `update`."""
-
-
-@runtime_checkable
-class ClosesLoadBalancers(Protocol):
-    """A provider that can close a load balancer which admits more clients than its Service allows, and can't be updated."""
-
-    def closure(self, service: Object, observed: Sequence[Observed], view: ClusterView) -> Mapping[ResourceKey, Resource | None]:
-        """Return the resources to change, with None for those to delete; nothing if no client is wrongly admitted. Pure."""
 
 
 @runtime_checkable

@@ -7,7 +7,7 @@ from moorings_cloud.engine.access import covers, source_ranges
 from moorings_cloud.engine.errors import AccessDenied, CloudError, InvalidConfiguration
 from moorings_cloud.engine.intents import Intent
 from moorings_cloud.engine.model import Observed, Resource, ResourceKey
-from moorings_cloud.engine.provider import ClusterView, Instance, Quota, ResourceType
+from moorings_cloud.engine.provider import ClusterView, Instance, Provider, Quota, ResourceType
 from moorings_core.base.log import get_logger
 from moorings_core.ports.objects import Object, name_of
 
@@ -51,7 +51,7 @@ COUNTED = frozenset(
 """The quotas that load balancers, routes, machines and disks count towards"""
 
 
-class GceProvider:
+class GceProvider(Provider):
     """One region of a project. Nothing is asked, and Google's client is not imported, before the first call."""
 
     name = "gce"

@@ -13,7 +13,7 @@ from typing import Any
 from moorings_cloud.engine.errors import ResourceNotFound
 from moorings_cloud.engine.intents import Intent
 from moorings_cloud.engine.model import Observed, Resource
-from moorings_cloud.engine.provider import ClusterView, Instance, Quota, ResourceType
+from moorings_cloud.engine.provider import ClusterView, Instance, Provider, Quota, ResourceType
 from moorings_cloud.metal.pools import Pool
 from moorings_core.base.log import RepeatFilter, get_logger
 from moorings_core.ports.objects import Object
@@ -25,7 +25,7 @@ log = get_logger(__name__)
 NAME = "libvirt"
 
 
-class LibvirtProvider:
+class LibvirtProvider(Provider):
     """A `Provider` without resources. pools: addresses of Services, which a machine answers for but does not have.
 
     patience: seconds that a list waits for hypervisors.

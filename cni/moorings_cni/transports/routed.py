@@ -21,7 +21,7 @@ from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Route
 from moorings_core.kernel.rtnetlink.objects import BIRD, UNICAST
 from moorings_core.network.bird.daemon import PODS, Bird
-from moorings_core.ports.network import Peer, PeerChange
+from moorings_core.ports.network import Peer, PeerChange, Transport
 from moorings_core.ports.node import NodeContext
 
 log = get_logger(__name__)
@@ -30,7 +30,7 @@ BGP_SETTLING_SECONDS = 30.0
 """For sessions to come up and routers to pass the ranges on"""
 
 
-class Routed:
+class Routed(Transport):
     """The transport on one node."""
 
     name = "routed"

@@ -26,7 +26,7 @@ from moorings_core.base.log import get_logger
 from moorings_core.kernel import rtnetlink, sysctl
 from moorings_core.kernel.rtnetlink import Connection, Link, Request, Route
 from moorings_core.kernel.rtnetlink.objects import BIRD, SCOPE_LINK
-from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError, Peer, PeerChange, Unreachable
+from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError, Peer, PeerChange, Transport, Unreachable
 from moorings_core.ports.node import NodeContext
 
 log = get_logger(__name__)
@@ -37,7 +37,7 @@ MAX_RANGE = 4096
 """Addresses of a range that are answered for one by one."""
 
 
-class Underlay:
+class Underlay(Transport):
     """The transport on one node."""
 
     name = "underlay"

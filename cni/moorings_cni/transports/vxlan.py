@@ -26,7 +26,7 @@ from moorings_core.base.log import get_logger
 from moorings_core.kernel import ethtool, rtnetlink
 from moorings_core.kernel.namespaces import call_in_new
 from moorings_core.kernel.rtnetlink import Connection, Forwarding, Link, Neighbour, Request, Route, RtnetlinkError
-from moorings_core.ports.network import VTEP_MAC, NetworkError, Peer, PeerChange
+from moorings_core.ports.network import VTEP_MAC, NetworkError, Peer, PeerChange, Transport
 from moorings_core.ports.node import NodeContext
 
 log = get_logger(__name__)
@@ -50,12 +50,11 @@ class Subnet:
         return routes.to_range(cidr, self.under.link.index, hop, routes.same_family(self.under.local, cidr), onlink=False)
 
 
-class Vxlan:
+class Vxlan(Transport):
     """The transport on one node."""
 
     name = "vxlan"
     own_annotations = (VTEP_MAC,)
-    settling_seconds = 0.0
 
     def __init__(self, parameters: Mapping[str, Any], cluster: Sequence[str] = (), node: str = "") -> None:
         """cluster: the ranges of all pods; node: the name of this node."""

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Literal, overload
 
 from moorings_core.base.entry_points import DECLARED
 from moorings_core.base.entry_points import installed as installed
-from moorings_core.ports.backend import Backend, Component, Preflight
+from moorings_core.ports.backend import Backend, Component, Preflight, require_base
 from moorings_core.ports.errors import MooringsError, reason_of
 
 from . import named_paths
@@ -74,7 +74,8 @@ def create(
 def create(port: str, name: str, context: Any, parameters: Mapping[str, Any]) -> Any:
     """Make what the backend `name` of a port is for, see `ports.backend`. Raises as `load`, and what the backend raises."""
     named_paths.share_parameters(port, parameters, create=True)
-    return load(port, name).create(context, parameters)
+    made = load(port, name).create(context, parameters)
+    return _checked_store(made) if port == "store" else made
 
 
 def disks(name: str, parameters: Mapping[str, Any]) -> Disks:
@@ -101,3 +102,9 @@ def _imported(entry: EntryPoint, *, is_declaration: bool) -> Any:
     if not getattr(target, "implementation", ""):
         raise TypeError(f'an entry point of {DECLARED} has to be a Declaration with implementation="MODULE"')
     return target if is_declaration else EntryPoint(entry.name, target.implementation, entry.group).load()
+
+
+async def _checked_store(opening: Awaitable[Store]) -> Store:
+    from moorings_core.ports.store import Store
+
+    return require_base(await opening, Store)

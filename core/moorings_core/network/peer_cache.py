@@ -4,7 +4,7 @@ import asyncio
 from bisect import bisect_left
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
-from moorings_core.ports.network import ACCEPTS, SENDS, Peer, PeerChange, SelectiveTransport, Transport
+from moorings_core.ports.network import ACCEPTS, SENDS, Peer, PeerChange, Transport
 from moorings_core.ports.objects import Object, name_of, status_of
 from moorings_core.ports.sites import SITE, has_site_label
 
@@ -134,7 +134,7 @@ def _basis(own: Peer, cluster: Sequence[str]) -> tuple[object, ...]:
 def _matters(old: Mapping[str, str], new: Mapping[str, str], readers: Iterable[Transport]) -> bool:
     """Whether a change of the own Node's annotations is a step of a swap, or of one that a transport may read."""
     keys = {key for key, _ in old.items() ^ new.items()}
-    is_read = (not isinstance(each, SelectiveTransport) or not keys.isdisjoint(each.own_annotations) for each in readers)
+    is_read = (each.own_annotations is None or not keys.isdisjoint(each.own_annotations) for each in readers)
     return bool(keys) and (ACCEPTS in keys or SENDS in keys or any(is_read))
 
 

@@ -20,21 +20,18 @@ from moorings_core.kernel.rtnetlink.monitor import Monitor, is_of_pod
 from moorings_core.network.announcements import Announcements, FirstLiveNode, SwapStep, TransportState, joined, listed, next_step, view_of
 from moorings_core.network.peer_cache import PeerCache
 from moorings_core.network.transport_calls import TransportCalls
+from moorings_core.ports.backend import require_base
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.errors import ApiError, reason_of
 from moorings_core.ports.network import (
     ACCEPTS,
     ERROR,
     SENDS,
-    AnnouncingTransport,
-    EncryptingTransport,
-    IncrementalTransport,
     NetworkBackend,
     NetworkError,
     Peer,
     PeerChange,
     ReconfigurableNetwork,
-    StandbyTransport,
     Transport,
     Unreachable,
 )
@@ -59,7 +56,8 @@ def create_transport(context: NodeContext, config: NetworkConfig) -> Transport:
     backend = backends.load("network", config.backend)
     if not isinstance(backend, NetworkBackend):
         raise NetworkError(f"{config.backend} is not a transport that a running cluster can be swapped to")
-    return backend.transport(replace(context, config=replace(context.config, network=config)), config.parameters)
+    made = backend.transport(replace(context, config=replace(context.config, network=config)), config.parameters)
+    return require_base(made, Transport)
 
 
 class TransportKeeper:
@@ -262,7 +260,7 @@ class TransportKeeper:
         if transport is None:
             with suppress(Exception):  # `_try` reports it
                 transport = self._transport(self._active.backend)
-        return isinstance(transport, EncryptingTransport) and transport.encrypts
+        return transport is not None and transport.encrypts
 
     async def _update_peers(self, mine: Object) -> PeerChange | None:
         cluster = (*self._context.pod_cidrs, *self._active.pod_cidrs)  # they may have grown since the agent's start
@@ -291,7 +289,7 @@ class TransportKeeper:
 
     async def _change_one(self, name: str, change: PeerChange) -> bool:
         transport = self._transports.get(name)
-        if not isinstance(transport, IncrementalTransport):
+        if transport is None:
             return False
         if name in self._broken:
             return True  # what it has in the kernel is unknown, so the change waits for the retry
@@ -391,7 +389,7 @@ class TransportKeeper:
             announced = view_of(self.nodes.get(self._context.name) or {"metadata": {"name": ""}}).sends
             return isinstance(error, Unreachable) and not self._actual.sends and announced <= {name}
         finally:
-            if isinstance(transport := self._transports.get(name), AnnouncingTransport):
+            if transport := self._transports.get(name):
                 self._of_transports |= transport.announcements
         self._errors.pop(name, None)
         self._broken.discard(name)
@@ -401,7 +399,7 @@ class TransportKeeper:
         if name not in self._transports:
             configs = self._created_with[name] = self._configs_of(name)
             transport = create_transport(self._context, configs[0])
-            if isinstance(transport, StandbyTransport) and configs[-1].parameters != configs[0].parameters:
+            if configs[-1].parameters != configs[0].parameters:
                 transport.accept_also(configs[-1].parameters)
             self._transports[name] = transport
         return self._transports[name]

@@ -15,16 +15,20 @@ the backend runs, and `parameters` come from the cluster file. `config.backends.
 
 The group `moorings.disks` is for storage backends: its functions have no context, see `disks`.
 
-Protocols describe a backend's optional functions: `Preflight` here, `network.NetworkBackend`, `proxy.StandaloneProxy`.
+Protocols describe a backend's optional functions: `Preflight` here, `network.NetworkBackend`, `proxy.StandaloneProxy`. What has more
+methods than a component derives from its port's base class, such as `network.Transport`, whose optional methods have defaults.
 """
 
 from collections.abc import Mapping
 from typing import Any, Protocol, TypeVar, runtime_checkable
 
+from .errors import MooringsError
+
 EXTERNAL_NAMES = ("external", "none")
 """The backend names that leave a port to a program outside moorings."""
 ContextT = TypeVar("ContextT", contravariant=True)
 MadeT = TypeVar("MadeT", covariant=True)
+T = TypeVar("T")
 
 
 class Backend(Protocol[ContextT, MadeT]):
@@ -74,3 +78,19 @@ class Component(Protocol):
         Raises:
             Exception: The component can't serve at all. The error is logged, and the component is started again.
         """
+
+
+class Unsupported(MooringsError):
+    """The default of an optional method raises this if doing nothing would be a wrong answer."""
+
+
+def require_base(made: T, base: type) -> T:
+    """Return what a backend has made.
+
+    Raises:
+        MooringsError: It does not derive from the base class of its port, and so lacks the defaults of optional methods.
+    """
+    if not isinstance(made, base):
+        own = type(made)
+        raise MooringsError(f"the class {own.__module__}.{own.__qualname__} has to derive from {base.__module__}.{base.__name__}")
+    return made

@@ -4,7 +4,7 @@ It outlives the cluster, so it is no part of `find_cluster`, `destroy` or `resou
 """
 
 from collections.abc import Mapping
-from typing import Protocol, runtime_checkable
+from typing import Protocol
 
 from .errors import MooringsError
 
@@ -31,11 +31,3 @@ class Buckets(Protocol):
 
     def delete(self) -> None:
         """Delete the cluster's bucket and its contents, if `listed` includes it."""
-
-
-@runtime_checkable
-class HasBuckets(Protocol):
-    """A provisioner whose cloud has object storage. Its parameters include `PARAMETER`."""
-
-    def buckets(self) -> Buckets:
-        """Return the object that manages the buckets, without calling the cloud."""

@@ -5,11 +5,13 @@ for *other nodes'* pod ranges go. That is what makes transports exchangeable und
 Contract suite: moorings_testing.contracts.network.
 """
 
+from abc import ABC, abstractmethod
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
+from types import MappingProxyType
 from typing import Any, NamedTuple, Protocol, runtime_checkable
 
-from .backend import Component
+from .backend import Component, Unsupported
 from .cluster import NetworkConfig
 from .errors import MooringsError
 from .node import NodeContext
@@ -42,7 +44,7 @@ RANGES = "moorings.dev/pod-ranges"
 CLAIMS = "moorings-pod-blocks"
 """The ConfigMap in kube-system that says which blocks of the pod CIDRs belong to which node, where nodes claim them as they need them."""
 TRIAL_PROTOCOL = 79
-"""The `rtm_protocol` of the routes that `StandbyTransport.route_probes` creates. The agent deletes them."""
+"""The `rtm_protocol` of the routes that `Transport.route_probes` creates. The agent deletes them."""
 
 
 class NetworkError(MooringsError):
@@ -267,21 +269,36 @@ class PeerChange(NamedTuple):
     after: Sequence[Peer] = ()
 
 
-class Transport(Protocol):
+class Transport(ABC):
     """A way to carry packets to the pods of other nodes.
 
     A node calls `accept`, then `carry`, and finally `withdraw`; `own` is always the local node. Repeating a call with the same input must
     change nothing. The caller orders the steps across nodes, so that a new path works before the old one is removed. The network between
-    nodes has to route pods' addresses, unless this is a `TunnelTransport`.
+    nodes has to route pods' addresses, unless the transport has `tunnelled`.
+
+    The abstract methods are required. The others, and the attributes apart from `name`, have defaults.
+
+    Attributes:
+        name: The name in the cluster file.
+        encrypts: Whether it encrypts traffic between nodes. A node that should send by such a transport never falls back to another
+            because of what its peers accept.
+        announcements: Annotations for the own Node, such as a public key, as of the last `accept` or `withdraw`. None removes one.
+            They are written with ACCEPTS.
+        own_annotations: The keys of `own.annotations` that it reads. With None, any changed annotation counts as a change.
+        settling_seconds: How long routers or a cloud may need after `accept` until packets pass.
     """
 
-    @property
-    def name(self) -> str:
-        """The name in the cluster file."""
+    name: str
+    encrypts: bool = False
+    announcements: Mapping[str, str | None] = MappingProxyType({})
+    own_annotations: Collection[str] | None = None
+    settling_seconds: float = 0.0
 
+    @abstractmethod
     def overhead(self, addresses: Sequence[str]) -> int:
         """Return how many bytes of the link's MTU the transport uses between nodes with such addresses."""
 
+    @abstractmethod
     async def accept(self, own: Peer, peers: Sequence[Peer]) -> None:
         """Deliver to local pods the packets that peers send by this transport, without sending by it.
 
@@ -294,6 +311,7 @@ class Transport(Protocol):
             Unreachable: Only some peers could not be set up.
         """
 
+    @abstractmethod
     async def carry(self, own: Peer, peers: Sequence[Peer]) -> None:
         """Send to the pods of exactly these peers by this transport.
 
@@ -308,13 +326,9 @@ class Transport(Protocol):
             Unreachable: Only some peers could not be set up.
         """
 
+    @abstractmethod
     async def withdraw(self) -> None:
         """Remove everything that only this transport needs, if anything is left."""
-
-
-@runtime_checkable
-class IncrementalTransport(Transport, Protocol):
-    """A transport that can update a few peers without reading the rest. Other transports get `accept` and `carry` at each change."""
 
     async def change_peers(self, change: PeerChange, *, carries: bool) -> bool:
         """Apply a change of peers as `accept` would, or return False to ask for full calls of `accept` and `carry`.
@@ -329,63 +343,24 @@ class IncrementalTransport(Transport, Protocol):
         Raises:
             Unreachable: A peer can't be reached, whether or not it is part of the change.
         """
+        return False
 
+    def tunnelled(self, own: Peer, peers: Sequence[Peer]) -> frozenset[str] | None:
+        """Return the node addresses that pods reach through a tunnel, or None if the transport does not encapsulate packets.
 
-@runtime_checkable
-class SelectiveTransport(Transport, Protocol):
-    """A transport that declares which annotations of the local Node it reads. For others, any changed annotation counts as a change."""
-
-    @property
-    def own_annotations(self) -> Collection[str]:
-        """The keys of `own.annotations` that it reads."""
-
-
-@runtime_checkable
-class AnnouncingTransport(Transport, Protocol):
-    """A transport that has to tell its peers something, such as a public key."""
-
-    @property
-    def announcements(self) -> Mapping[str, str | None]:
-        """Annotations for the own Node, as of the last `accept` or `withdraw`; None removes one. They are written with ACCEPTS."""
-
-
-@runtime_checkable
-class EncryptingTransport(Transport, Protocol):
-    """A transport that can encrypt. A node that should send by it never falls back to another because of what its peers accept."""
-
-    @property
-    def encrypts(self) -> bool:
-        """Whether the transport encrypts traffic between nodes."""
-
-
-@runtime_checkable
-class TunnelTransport(Transport, Protocol):
-    """A transport that encapsulates packets."""
-
-    def tunnelled(self, own: Peer, peers: Sequence[Peer]) -> frozenset[str]:
-        """Return the node addresses that pods reach through the tunnel. Packets to all others leave with this node's address.
+        Packets to all other addresses leave with this node's address.
 
         Args:
             own: The local node.
             peers: All peers, or one side of a `PeerChange`.
         """
-
-
-@runtime_checkable
-class StandbyTransport(Transport, Protocol):
-    """A transport that can run with two sets of parameters, and can be probed before it carries pod traffic.
-
-    Any other transport gets new parameters in one step, at the switch, and is probed only after that.
-    """
-
-    @property
-    def settling_seconds(self) -> float:
-        """How long routers or a cloud may need after `accept` until packets pass; 0 if it depends on neither."""
+        return None
 
     def accept_also(self, parameters: Mapping[str, Any]) -> None:
         """Make `accept` cover peers that send with other parameters. Called before any other method; touches nothing.
 
-        Without this call, `carry` removes whatever only other parameters need.
+        Without this call, `carry` removes whatever only other parameters need. By default, a swap applies new parameters in one
+        step, at its switch.
         """
 
     async def route_probes(self, own: Peer, targets: Mapping[str, Peer]) -> None:
@@ -397,15 +372,12 @@ class StandbyTransport(Transport, Protocol):
 
         Raises:
             NetworkError: The routes can't be created.
+            Unsupported: By default. A swap then probes the transport only after its switch.
         """
-
-
-@runtime_checkable
-class SpeaksToRouters(StandbyTransport, Protocol):
-    """A transport that tells routers outside the cluster where the pods are. Probes between nodes can't show whether that works."""
+        raise Unsupported(f"{self.name} can't be probed before it carries traffic")
 
     async def require_routers(self, own: Peer) -> None:
-        """Check, after a swap's switch, that the routers of these parameters listen.
+        """Check, after a swap's switch, that the routers outside the cluster listen. Probes between nodes can't show it.
 
         Raises:
             NetworkError: None of them does.

@@ -12,11 +12,14 @@ call is then repeated by a process that has only the cluster file: so every reso
 it exists. Errors are MooringsError, with the cloud's reason and what to do.
 """
 
+from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Literal, Protocol, runtime_checkable
 
+from .backend import Unsupported
+from .buckets import Buckets
 from .cluster import ClusterConfig
 from .errors import MooringsError
 from .findings import Finding
@@ -137,27 +140,54 @@ class ClusterSettings:
     creator_only: tuple[str, ...] = ()
 
 
-class Provisioner(Protocol):
-    """The interface for managing one cluster's infrastructure.
+@dataclass(frozen=True, slots=True)
+class KeptDisks:
+    """The UIDs of deleted clusters that have left disks or snapshots.
 
-    It touches only resources that carry the cluster's UID, and refuses a foreign resource of the same name.
+    Attributes:
+        named: The clusters that had this cluster's name.
+        unnamed: The clusters that may have had it.
     """
 
+    named: Sequence[str] = ()
+    unnamed: Sequence[str] = ()
+
+
+class Provisioner(ABC):
+    """The interface for managing one cluster's infrastructure.
+
+    It touches only resources that carry the cluster's UID, and refuses a foreign resource of the same name. The abstract methods
+    are required. In the others, `new` lists each machine's pool, so pools may repeat.
+
+    Attributes:
+        host_key_seconds: The shortest pause between two calls of `host_keys` for one machine.
+        keeps_keys: Whether the keys of `authorize_key` last. If not, they expire within minutes, so even a dry run may send one.
+    """
+
+    host_key_seconds: float = 0.0
+    keeps_keys: bool = False
+
+    @abstractmethod
     def plan(self) -> Sequence[CloudResource]:
         """Check the file against the cloud, and return what `ensure_infrastructure` would create or change. Changes nothing."""
 
+    @abstractmethod
     def ensure_infrastructure(self) -> ClusterSettings:
         """Create or correct the network, firewall and identity that machines need. Whatever matches the cluster file stays unchanged."""
 
+    @abstractmethod
     def settings(self) -> ClusterSettings:
         """Return the same settings as `ensure_infrastructure`, without changing anything."""
 
+    @abstractmethod
     def default_zones(self) -> Sequence[str]:
         """Return the zones of a pool that names none: at least one, always in the same order."""
 
+    @abstractmethod
     def machines(self) -> Sequence[Machine]:
         """Return the cluster's machines in all zones, also those of pools that the file no longer has."""
 
+    @abstractmethod
     def create_machine(self, name: str, pool: PoolConfig, zone: str) -> Machine:
         """Create a machine, and return it once it runs and has its addresses.
 
@@ -172,6 +202,7 @@ class Provisioner(Protocol):
             ZoneExhausted: The zone can't provide the machine now.
         """
 
+    @abstractmethod
     def host_keys(self, machine: Machine) -> Sequence[str]:
         """Return a machine's public SSH host keys as "TYPE BASE64" from the cloud's API, or none until it has published them.
 
@@ -179,9 +210,11 @@ class Provisioner(Protocol):
             HostKeysUnavailable: The API is throttled or has not answered.
         """
 
+    @abstractmethod
     def delete_machine(self, machine: Machine) -> None:
         """Delete a machine and its boot disk if they still exist, and wait until they are gone. Data disks are kept."""
 
+    @abstractmethod
     def destroy(self, *, delete_disks: bool) -> None:
         """Delete the cluster's load balancers and routes, and then its infrastructure. The machines are gone by then.
 
@@ -191,24 +224,17 @@ class Provisioner(Protocol):
             delete_disks: Whether to delete data disks and their snapshots too.
         """
 
+    @abstractmethod
     def resources(self) -> Sequence[CloudResource]:
         """Return all that the cluster has in the cloud apart from machines; after `destroy`, that is what still costs money."""
 
-
-@runtime_checkable
-class AsksAccount(Protocol):
-    """A provisioner that can tell in advance whether machines can be created. `new` lists each machine's pool, so pools may repeat."""
-
     def ask_account(self, new: Sequence[PoolConfig]) -> Sequence[Finding]:
         """Return whether the account allows these machines and their infrastructure. A query that fails is skipped. Changes nothing."""
+        return ()
 
     def billed(self, new: Sequence[PoolConfig]) -> Sequence[str]:
         """Return an entry, such as "machine e2-small", for each resource that the new machines add to the bill. Changes nothing."""
-
-
-@runtime_checkable
-class AsksAboutExchanges(Protocol):
-    """A provisioner that can tell in advance whether machines can be resized or replaced."""
+        return ()
 
     def ask_exchange(self, new: Sequence[PoolConfig], freed: Sequence[Machine]) -> Sequence[Finding]:
         """Return whether the account allows some machines in place of others. A query that fails is skipped. Changes nothing.
@@ -217,19 +243,11 @@ class AsksAboutExchanges(Protocol):
             new: The pool of each new machine. One that is resized is both new and freed.
             freed: The existing machines that no longer count by then.
         """
-
-
-@runtime_checkable
-class ReportsOutages(Protocol):
-    """A provisioner whose `machines` and `resources` leave out the zones that the cloud can't list. Its `destroy` fails meanwhile."""
+        return ()
 
     def unreachable_zones(self) -> Sequence[str]:
-        """Return the zones that the last call of `machines` has left out."""
-
-
-@runtime_checkable
-class DeletesBilled(Protocol):
-    """A provisioner that can stop a cluster's costs while some of it can't be deleted."""
+        """Return the zones that the last call of `machines` has left out, as the cloud can't list them. `destroy` fails meanwhile."""
+        return ()
 
     def delete_billed(self, *, delete_disks: bool) -> None:
         """Delete the part of `destroy` that costs money, even if machines remain. After a failure, go on and raise it at the end.
@@ -240,47 +258,21 @@ class DeletesBilled(Protocol):
             delete_disks: Whether to delete data disks and their snapshots too.
         """
 
-
-@runtime_checkable
-class KeepsHostKeys(Protocol):
-    """A provisioner whose cloud forgets a machine's host keys unless they are saved."""
-
     def keep_host_keys(self, machine: Machine, keys: Sequence[str]) -> None:
-        """Have `host_keys` return one of these keys from now on, on any workstation.
+        """Have `host_keys` return one of these keys from now on, on any workstation, if the cloud would forget them.
 
         Args:
             machine: An existing machine of this cluster.
             keys: Its public host keys as "TYPE BASE64", with which a login has succeeded.
         """
 
-
-@runtime_checkable
-class EnablesApis(Protocol):
-    """A provisioner whose account answers some questions only once its APIs are enabled."""
-
     def enable_apis(self) -> bool:
         """Enable the APIs, and return whether that changed anything. This is the first part of `ensure_infrastructure`, and is free."""
-
-
-@runtime_checkable
-class PacesHostKeys(Protocol):
-    """A provisioner whose cloud limits how often host keys may be read."""
-
-    host_key_seconds: float
-    """The shortest pause between two calls of `host_keys` for one machine."""
-
-
-@runtime_checkable
-class ComparesMachines(Protocol):
-    """A provisioner that can tell which machines are not what their pool would create now."""
+        return False
 
     def deviations(self, pool: PoolConfig) -> Mapping[str, Sequence[str]]:
         """Return how each of a pool's machines differs from it, such as "the type e2-small", by machine name. Changes nothing."""
-
-
-@runtime_checkable
-class ResizesMachines(Protocol):
-    """A provisioner that can give a machine another type, while it keeps its disks and its internal address."""
+        return {}
 
     def can_resize(self, machine: Machine, pool: PoolConfig) -> bool:
         """Return whether a machine differs from its pool only in type, and its boot disk suits the new type. Changes nothing.
@@ -289,22 +281,18 @@ class ResizesMachines(Protocol):
             machine: An existing machine of this cluster.
             pool: The configuration of the machine's pool.
         """
+        return False
 
     def resize_machine(self, machine: Machine, pool: PoolConfig) -> None:
         """Stop a machine if necessary, and give it the pool's type. `create_machine` starts it again.
+
+        The machine keeps its disks and its internal address.
 
         Args:
             machine: An existing machine of this cluster.
             pool: The configuration of the machine's pool.
         """
-
-
-@runtime_checkable
-class AuthorizesKeys(Protocol):
-    """A provisioner that can let another SSH key log in to a running machine."""
-
-    keeps_keys: bool
-    """Whether keys last. If not, they expire within minutes, so even a dry run may send one."""
+        raise Unsupported("this cloud can't resize machines")
 
     def authorize_key(self, machine: Machine, public_key: str) -> None:
         """Let a key, "TYPE BASE64", log in as the context's user. Other keys stay. It may take some seconds to have effect.
@@ -313,27 +301,18 @@ class AuthorizesKeys(Protocol):
             machine: An existing machine of this cluster.
             public_key: The SSH public key.
         """
-
-
-@dataclass(frozen=True, slots=True)
-class KeptDisks:
-    """The UIDs of deleted clusters that have left disks or snapshots.
-
-    Attributes:
-        named: The clusters that had this cluster's name.
-        unnamed: The clusters that may have had it.
-    """
-
-    named: Sequence[str] = ()
-    unnamed: Sequence[str] = ()
-
-
-@runtime_checkable
-class FindsKeptDisks(Protocol):
-    """A provisioner whose `find_cluster` does not count what `destroy` has kept."""
+        raise Unsupported("this cloud can't add keys to a machine")
 
     def kept_disks(self) -> KeptDisks:
-        """Return the clusters that have left disks, without changing anything. A provisioner for such a UID can list and destroy them."""
+        """Return the clusters that have left disks which `find_cluster` does not count. Changes nothing.
+
+        A provisioner for such a UID can list and destroy them.
+        """
+        return KeptDisks()
+
+    def buckets(self) -> Buckets | None:
+        """Return what manages the cloud's object storage, without calling the cloud. With that, `buckets.PARAMETER` is a parameter."""
+        return None
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,6 +6,7 @@ traffic policies, terminating endpoints and topology hints have been evaluated a
 """
 
 import asyncio
+from abc import ABC, abstractmethod
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import NamedTuple, Protocol, runtime_checkable
@@ -179,30 +180,37 @@ class DrainingProxy(Protocol):
         """An event that is set once the proxy takes no new connections, if `run` continues for established ones."""
 
 
-class Proxy(Protocol):
+class Proxy(ABC):
     """The part of a backend that programs the kernel to serve a table.
 
-    Calls come one at a time. A call that fails raises `ProxyError`, and leaves nothing half done.
+    Calls come one at a time. A call that fails raises `ProxyError`, and leaves nothing half done. The abstract methods are required.
     """
 
+    @abstractmethod
     async def configure(self, settings: ProxySettings) -> None:
         """Adopt new address ranges. The settings `netns` and `node_addresses` keep their first values."""
 
+    @abstractmethod
     async def sync(self, table: Table) -> None:
         """Make the kernel serve exactly this table, without a gap, whatever state this or an earlier process has left there."""
 
+    @abstractmethod
     async def change(self, delta: Delta) -> None:
         """Apply changes to the table, atomically for each Service. Established TCP connections are kept."""
 
+    @abstractmethod
     async def flush_conntrack(self, delta: Delta) -> int:
         """Delete the flows of connectionless protocols that the changed Services no longer serve, and return their number."""
 
+    @abstractmethod
     async def verify(self) -> int:
         """Compare the kernel with what should be served, repair it, and return how many differences there were."""
 
+    @abstractmethod
     async def watch(self) -> None:
         """Wait until another program changes the backend's state in the kernel, so that `verify` is due."""
 
+    @abstractmethod
     async def handover(self) -> bool:
         """Remove the backend's state from the kernel, because another backend serves the table now.
 
@@ -214,33 +222,34 @@ class Proxy(Protocol):
                 called again later.
         """
 
+    @abstractmethod
     async def close(self) -> None:
         """Release the backend's sockets. Its state in the kernel keeps serving."""
 
-
-@runtime_checkable
-class NodePortProxy(Protocol):
-    """A `Proxy` that translates its pods' connections to other nodes' NodePorts itself, so that they keep their source address."""
-
     async def set_nodes(self, addresses: frozenset[str]) -> None:
         """Update the addresses of all Nodes. The first call comes before `sync`.
+
+        With them, a proxy can translate its pods' connections to other nodes' NodePorts itself, so that they keep their source address.
 
         Raises:
             ProxyError: The kernel refused the change.
             OSError: A system call failed.
         """
 
-
-@runtime_checkable
-class PreparingProxy(Protocol):
-    """A `Proxy` with slow work that needs no table. Done within `sync`, that work would let the table go stale."""
-
     async def prepare(self) -> None:
-        """Do the slow setup, without redirecting any traffic. `sync` must also work without this call.
+        """Do slow setup that needs no table, without redirecting any traffic. `sync` must also work without this call.
 
         Raises:
             ProxyError: The setup failed.
         """
+
+    def installed(self) -> list[str] | None:
+        """Return one line of text for each thing in the kernel that `handover` removes, or None if it can't tell. This blocks.
+
+        Raises:
+            OSError: The kernel's state can't be read.
+        """
+        return None
 
 
 @runtime_checkable
@@ -249,15 +258,3 @@ class StandaloneProxy(Protocol):
 
     def standalone(self, settings: ProxySettings, /) -> Proxy:
         """Return the backend's `Proxy`, without touching the kernel."""
-
-
-@runtime_checkable
-class InspectableProxy(Protocol):
-    """A `Proxy` that can list its state in the kernel, for `moorings proxy --cleanup`."""
-
-    def installed(self) -> list[str]:
-        """Return one line of text for each thing in the kernel that `handover` removes. This blocks.
-
-        Raises:
-            OSError: The kernel's state can't be read.
-        """

@@ -5,10 +5,11 @@ crashes. "Acknowledged means durable": when `commit` has returned, a power cut l
 Contract suite: moorings_testing.contracts.store.
 """
 
+from abc import ABC, abstractmethod
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import NamedTuple, Protocol
+from typing import NamedTuple
 
 from .errors import MooringsError
 from .objects import Object
@@ -159,25 +160,36 @@ class OutcomeUnknown(StoreUnavailable):
     """The connection to the store broke during a write, which may or may not have been stored."""
 
 
-class Store(Protocol):
-    """The database behind the API server."""
+class RecentDeletions(NamedTuple):
+    """The keys that a store has deleted recently.
 
-    @property
-    def shared(self) -> bool:
-        """Whether other servers write to it, too."""
+    Attributes:
+        since: The revision after which every deletion is included.
+        revisions: The revision of each key's last deletion.
+    """
 
-    @property
-    def durable(self) -> bool:
-        """Whether what was acknowledged outlives this process."""
+    since: int
+    revisions: Mapping[str, int]
 
-    @property
-    def most(self) -> int:
-        """The maximum number of operations in one commit."""
 
-    @property
-    def revision(self) -> int:
-        """The newest committed revision that this process knows of."""
+class Store(ABC):
+    """The database behind the API server. The abstract methods are required, and an attribute may also be a property.
 
+    Attributes:
+        shared: Whether other servers write to it, too.
+        durable: Whether what was acknowledged outlives this process.
+        most: The maximum number of operations in one commit.
+        revision: The newest committed revision that this process knows of.
+        problem: Why the store refused its latest write, or "" while it accepts writes.
+    """
+
+    shared: bool
+    durable: bool
+    most: int
+    revision: int
+    problem: str = ""
+
+    @abstractmethod
     async def latest(self) -> int:
         """Return a revision that includes every write that was acknowledged to any server before the call.
 
@@ -185,9 +197,11 @@ class Store(Protocol):
             StoreUnavailable: The store can't be read.
         """
 
+    @abstractmethod
     async def get(self, key: str) -> Record | None:
         """Return the newest record of a key, or None."""
 
+    @abstractmethod
     async def list(self, prefix: str, *, at: int = 0, limit: int = 0, after: str = "") -> Page:
         """Return the records whose keys start with a prefix.
 
@@ -202,6 +216,7 @@ class Store(Protocol):
             StoreUnavailable: The store can't be read.
         """
 
+    @abstractmethod
     async def commit(self, operations: Sequence[Operation]) -> Sequence[int]:
         """Apply operations atomically and durably. Each key may occur only once.
 
@@ -214,6 +229,7 @@ class Store(Protocol):
             OutcomeUnknown: The write may have been stored despite the failure.
         """
 
+    @abstractmethod
     def watch(self, prefix: str, after: int) -> Batches:
         """Yield, in order and in batches, all changes under a key prefix whose revision is greater than `after`.
 
@@ -225,9 +241,11 @@ class Store(Protocol):
             Compacted: The history no longer goes back to `after`.
         """
 
+    @abstractmethod
     async def compact(self, revision: int) -> None:
         """Forget the history before revision; the newest state of every key stays."""
 
+    @abstractmethod
     async def receive(self, changes: Sequence[StoreEvent]) -> None:
         """Write another store's changes durably, in order and with their original revisions.
 
@@ -237,11 +255,21 @@ class Store(Protocol):
             StoreUnavailable: The write failed.
         """
 
+    @abstractmethod
     async def continue_from(self, revision: int) -> None:
         """Finish a copy. New revisions will be greater than `revision`, and earlier history counts as compacted."""
 
+    @abstractmethod
     async def close(self) -> None:
         """Finish acknowledged writes, end all watches, and release the files."""
+
+    async def recent_deletions(self) -> RecentDeletions | None:
+        """Return the store's recent deletions, or None if it can't tell.
+
+        Raises:
+            StoreUnavailable: The store can't be read.
+        """
+        return None
 
 
 async def open_for_copy(open_store: Callable[[], Awaitable[Store]]) -> Store:
@@ -257,30 +285,3 @@ async def open_for_copy(open_store: Callable[[], Awaitable[Store]]) -> Store:
             raise
         await unfinished.discard()
         return await open_store()
-
-
-class RecentDeletions(NamedTuple):
-    """The keys that a store has deleted recently.
-
-    Attributes:
-        since: The revision after which every deletion is included.
-        revisions: The revision of each key's last deletion.
-    """
-
-    since: int
-    revisions: Mapping[str, int]
-
-
-async def recent_deletions(store: Store) -> RecentDeletions | None:
-    """Return a store's recent deletions from its optional method `recent_deletions`, or None if it can't tell.
-
-    Raises:
-        StoreUnavailable: The store can't be read.
-    """
-    ask: Callable[[], Awaitable[RecentDeletions | None]] | None = getattr(store, "recent_deletions", None)
-    return None if ask is None else await ask()
-
-
-def write_problem(store: Store) -> str:
-    """Return why a store refused its latest write, from its optional attribute `problem`, or "" while it accepts writes."""
-    return str(getattr(store, "problem", ""))

@@ -20,7 +20,7 @@ from moorings_core.base.threads import run_to_completion
 from moorings_core.ports.gateway import RUN_DIRECTORY
 from moorings_core.ports.node import NodeContext
 from moorings_gateway.model import is_udp, node_ports
-from moorings_gateway.node.data_plane import internal_ranges
+from moorings_gateway.node.data_plane import DataPlane, internal_ranges
 from moorings_gateway.node.endpoints import Endpoints
 from moorings_gateway.parameters import IDLE_SECONDS, MAX_CONNECTIONS, RELOAD_GRACE_SECONDS
 from moorings_gateway.routing_table import Changes, RoutingTable
@@ -39,7 +39,7 @@ TIDY_SECONDS = 1.0
 DESCRIPTORS_PER_CLIENT = 4
 
 
-class Haproxy:
+class Haproxy(DataPlane):
     """One node's HAProxy, as `node.data_plane.DataPlane` asks for it."""
 
     serves_standby_ports = True
@@ -74,7 +74,7 @@ class Haproxy:
             await self._reload(table, endpoints)
 
     @property
-    def taken_ports(self) -> Collection[int]:
+    def taken_ports(self) -> Collection[int]:  # type: ignore[override]
         """The node ports that are not served because another program holds them."""
         return self._settings.taken_ports
 

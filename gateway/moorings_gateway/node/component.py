@@ -15,6 +15,7 @@ from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import NODES
 from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.network import gateway_ports
+from moorings_core.ports.backend import require_base
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.gateway import SERVED_PORTS, Parameters, SwappableNode, selects
 from moorings_core.ports.node import NodeContext
@@ -24,7 +25,7 @@ from moorings_gateway.parameters import port_range
 from moorings_gateway.routing_table import Changes, RoutingTable
 
 from .arrivals import until_quiet
-from .data_plane import DataPlane, HandsOver, internal_ranges
+from .data_plane import DataPlane, internal_ranges
 from .endpoints import Endpoints
 from .feed import SYNC_SECONDS, Feed
 from .probe import probe
@@ -52,7 +53,7 @@ class GatewayNode:
         self._context = context
         self._parameters = parameters
         self._standby: Parameters | None = None
-        self._new_data_plane = data_plane
+        self._new_data_plane: Callable[[], DataPlane] = lambda: require_base(data_plane(), DataPlane)
         self._data_plane: DataPlane | None = None
         self._feed: Feed | None = None
         self._relay = UdpRelay(context.addresses, internal_ranges(context))
@@ -127,7 +128,7 @@ class GatewayNode:
         data_plane = self._data_plane or self._new_data_plane()
         feed = self._feed
         was_trial = self._data_plane is not None and feed is None
-        if isinstance(data_plane, HandsOver) and data_plane.is_running() and not was_trial:
+        if data_plane.is_running() and not was_trial:
             if feed is None or not feed.frontends:
                 feed = Feed(self._context)
                 with suppress(TimeoutError):  # the node may have lost its right to read fragments
@@ -160,7 +161,7 @@ class GatewayNode:
                 await self._feed.await_sources()
         await data_plane.sync(table, endpoints, changes, services)
         relay.sync(table, endpoints, changes, services)
-        taken = {*getattr(data_plane, "taken_ports", ()), *relay.taken_ports}
+        taken = {*data_plane.taken_ports, *relay.taken_ports}
         if changes.frontends or taken != self._taken:
             self._taken = taken
             self._report_ports(table.frontends.values())
@@ -185,7 +186,7 @@ class GatewayNode:
         if conflict := self._conflict(names):
             raise PortTaken(conflict)
         is_moving = any("standbyPort" in frontend for frontend in frontends.values())
-        if is_moving and not getattr(self._data_plane, "serves_standby_ports", False):
+        if is_moving and not (self._data_plane and self._data_plane.serves_standby_ports):
             raise MooringsError("this data plane can't listen on two ranges of nodePorts at once: swap to none first")
         return model.HTTPS in frontends and set(names.values()) == frontends.keys() and (self._standby is not None or not is_moving)
 

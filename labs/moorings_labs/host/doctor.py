@@ -20,13 +20,16 @@ from pathlib import Path
 
 from moorings_core.base import extras, programs
 from moorings_core.clusters.trials import container, rules
+from moorings_core.config.backends import check, installed, load
 from moorings_core.config.needs import DeclaredNeed, all_needs, real_root_for
+from moorings_core.config.parameters import declaration
 from moorings_core.kernel import cgroup_tree, filesystems, packet_filter
 from moorings_core.ports import findings
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.findings import Verdict
 from moorings_core.ports.needs import Need
+from moorings_core.ports.parameters import Declaration
 from moorings_labs import layout
 from moorings_labs.ceph import daemons as ceph_daemons
 from moorings_labs.links import shaper
@@ -415,3 +418,19 @@ def backend_checks() -> list[Check]:
 def all_checks() -> tuple[Check, ...]:
     """Return every check. This imports the declarations of all installed backends, which `up` and `down` don't need."""
     return (*NEEDED, *LAB_FEATURES, *backend_checks())
+
+
+def addon_checks() -> list[Check]:
+    """Return a check of each installed addon: with the parameters that it has by default."""
+    return [Check(f"addon {name}", partial(_addon, name), f"addon {name}", is_last=True) for name in sorted(installed("addon"))]
+
+
+def _addon(name: str) -> str:
+    try:
+        load("addon", name)
+        declared = declaration("addon", name) or Declaration()
+        if not any(parameter.required for parameter in declared.parameters):
+            check("addon", name, {})
+    except MooringsError as error:
+        return str(error)
+    return ""

@@ -12,7 +12,7 @@ from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.conntrack import Conntrack
 from moorings_core.kernel.nftables import Commands, Monitor, connect, wire
 from moorings_core.ports.objects import Key
-from moorings_core.ports.proxy import Delta, ProxySettings, ServiceEntry, Table
+from moorings_core.ports.proxy import Delta, Proxy, ProxySettings, ServiceEntry, Table
 from moorings_proxy import conntrack_limit
 from moorings_proxy.conntrack_cleanup import PROTOCOLS, Wanted, has_node_ports, stale, stale_attempts, suspects
 from moorings_proxy.packed_table import PackedTable
@@ -29,7 +29,7 @@ SWEEP_SECONDS = 1.0
 """Between a change and the search for stale TCP attempts. Live endpoints have replied by then, and many changes share one pass."""
 
 
-class NftablesProxy:
+class NftablesProxy(Proxy):
     """Serves the table by maps in `ip moorings_proxy` and `ip6 moorings_proxy`. See `ruleset`."""
 
     def __init__(self, settings: ProxySettings) -> None:

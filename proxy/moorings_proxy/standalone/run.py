@@ -15,6 +15,7 @@ from moorings_core.client.http import HttpClient
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NODES, SERVICE_CIDRS
 from moorings_core.config.backends import check, load
+from moorings_core.ports.backend import require_base
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig, ServicesConfig
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
@@ -95,7 +96,7 @@ def _make(backend: str) -> Callable[[ProxySettings], Proxy]:
     found = load("proxy", backend)
     if not isinstance(found, StandaloneProxy):
         raise NotStandalone(f"the proxy backend {backend} can't run standalone: it has no function standalone(settings)")
-    return found.standalone
+    return lambda settings: require_base(found.standalone(settings), Proxy)
 
 
 def _follower(options: Options, context: NodeContext, observer: ProxyObserver) -> ProxyComponent:

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from moorings_core.config import backends
-from moorings_core.ports.backend import Component, Preflight
+from moorings_core.ports.backend import Component, Preflight, require_base
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.network import NetworkBackend, Transport
@@ -37,14 +37,14 @@ def check(port: str, backend: str, parameters: Mapping[str, Any]) -> None:
 async def open_store(backend: str, directory: Path, parameters: Mapping[str, Any]) -> Store:
     """Open a store whose own files are in a directory."""
     store: Store = await load("store", backend).create(StoreContext(directory), parameters)
-    return store
+    return require_base(store, Store)
 
 
 def make_transport(backend: str, context: NodeContext, parameters: Mapping[str, Any]) -> Transport:
     """Make a transport of a node; nothing is touched yet."""
     found = load("network", backend)
     assert isinstance(found, NetworkBackend), f"{backend} has no function transport(context, parameters)"
-    return found.transport(context, parameters)
+    return require_base(found.transport(context, parameters), Transport)
 
 
 def installed_transports() -> list[str]:
@@ -56,7 +56,7 @@ def make_proxy(backend: str, settings: ProxySettings) -> Proxy:
     """Make what serves Services in the kernel, apart from the component that watches the API."""
     found = load("proxy", backend)
     assert isinstance(found, StandaloneProxy), f"{backend} has no function standalone(settings)"
-    return found.standalone(settings)
+    return require_base(found.standalone(settings), Proxy)
 
 
 def make_dns(backend: str, context: NodeContext, parameters: Mapping[str, Any]) -> Component:

@@ -21,7 +21,6 @@ from moorings_core.ports.store import (
     PreconditionFailed,
     PutRecord,
     StoreUnavailable,
-    write_problem,
 )
 from moorings_testing.contracts.store import StoreContract, changes
 from tests.support.etcd_process import Etcd
@@ -146,14 +145,14 @@ class TestEtcdFailures:
             await store.commit([PutRecord("while-away", b"v")])
         with pytest.raises(StoreUnavailable):
             await store.latest()
-        assert write_problem(store).startswith("etcd: ")
+        assert store.problem.startswith("etcd: ")
         await asyncio.to_thread(etcd.start)
         for n in range(20, 30):
             acknowledged += await self._when_back(store, PutRecord(f"a/{n}", b"v"))
         seen = await following
         assert [e.revision for e in seen] == acknowledged[:30]
         assert await store.latest() >= acknowledged[-1]
-        assert write_problem(store) == ""
+        assert store.problem == ""
         await store.close()
 
     @staticmethod
@@ -174,7 +173,7 @@ class TestEtcdFailures:
             for n in range(200):
                 await store.commit([PutRecord(f"big/{n}", os.urandom(200_000))])
         assert (await store.get("kept")).value == b"1"
-        assert "space" in write_problem(store), "reads are answered, writes are not"
+        assert "space" in store.problem, "reads are answered, writes are not"
         await store.close()
         etcd.stop()
 

@@ -12,7 +12,7 @@ from dataclasses import replace
 from moorings_cloud import controller
 from moorings_cloud.engine.errors import InvalidConfiguration, QuotaExceeded, ResourceExists, ResourceInUse, ResourceNotFound
 from moorings_cloud.engine.model import Observed, Reference, Resource
-from moorings_cloud.engine.provider import Instance, Quota
+from moorings_cloud.engine.provider import Instance, Provider, Quota
 from moorings_core.ports.parameters import Declaration, Parameter
 
 OWNER = "cluster-1"
@@ -64,7 +64,7 @@ class MemoryType:
                 raise ResourceNotFound(f"{observed.key} is gone")
 
 
-class MemoryCloud:
+class MemoryCloud(Provider):
     """Types: "group" (mutable: members), "balancer" (mutable: group, ports), which refers to a group, and "route" (mutable: node)."""
 
     load_balancer_class = CLASS

@@ -18,7 +18,15 @@ from moorings_core.clusters.lifecycle.ssh import Unreachable
 from moorings_core.config import backends
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.losses import Waiver
-from moorings_core.ports.provisioning import CloudResource, ClusterSettings, HostKeysUnavailable, Machine, MachineState, ZoneExhausted
+from moorings_core.ports.provisioning import (
+    CloudResource,
+    ClusterSettings,
+    HostKeysUnavailable,
+    Machine,
+    MachineState,
+    Provisioner,
+    ZoneExhausted,
+)
 
 FILE = ClusterFile.load(
     Path("gce.yaml"),
@@ -34,7 +42,7 @@ class Killed(MooringsError):
     pass
 
 
-class Cloud:
+class Cloud(Provisioner):
     def __init__(self, kill_at=-1):
         self.instances = []
         self.networks = []
@@ -69,6 +77,18 @@ class Cloud:
             self.change(lambda: self.networks.append(self.context.uid))
         self.keys.add(self.context.public_key)
         return ClusterSettings()
+
+    def settings(self):
+        return ClusterSettings()
+
+    def plan(self):
+        return ()
+
+    def default_zones(self):
+        return ("a",)
+
+    def host_keys(self, machine):
+        return ()
 
     def machines(self):
         return list(self.instances)

@@ -9,13 +9,14 @@ from moorings_core.client.resources import ENDPOINT_SLICES, SERVICES
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Key
+from moorings_core.ports.proxy import Proxy
 from moorings_proxy.component import ProxyComponent
 
 WEB = Key("default", "web")
 STAYING, LEAVING = "10.64.0.1", "10.64.0.2"
 
 
-class SlowBackend:
+class SlowBackend(Proxy):
     """Notes the endpoints that it serves after each call. During one call, an endpoint is withdrawn."""
 
     def __init__(self, slow_call, withdraw):
@@ -42,6 +43,12 @@ class SlowBackend:
 
     async def watch(self):
         await asyncio.Event().wait()
+
+    async def verify(self):
+        return 0
+
+    async def handover(self):
+        return True
 
     async def close(self):
         pass

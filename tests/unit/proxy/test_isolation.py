@@ -13,7 +13,7 @@ from moorings_core.kernel.nftables import wire
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Key
-from moorings_core.ports.proxy import Endpoint
+from moorings_core.ports.proxy import Endpoint, Proxy
 from moorings_proxy.component import ProxyComponent
 from moorings_proxy.endpoint_selection import SERVICE_NAME, NodeTopology, service_entry, trim_service, trim_slice
 from moorings_proxy.nftables.ruleset import Ruleset
@@ -68,7 +68,7 @@ def test_ports_and_addresses_that_an_api_server_accepts_do_not_stop_the_proxy():
 async def table(api):
     """What a proxy component hands to its backend."""
     entries = {}
-    backend = AsyncMock(**{"sync.side_effect": entries.update, "change.side_effect": entries.update}, watch=asyncio.Event().wait)
+    backend = AsyncMock(Proxy, **{"sync.side_effect": entries.update, "change.side_effect": entries.update}, watch=asyncio.Event().wait)
     component = ProxyComponent(NodeContext("n1", (NODE,), api.client, ClusterConfig(), Path(), Path()), lambda settings: backend)
     task = asyncio.create_task(component.run())
     await component.serving.wait()

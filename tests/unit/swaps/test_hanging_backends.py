@@ -14,7 +14,7 @@ from moorings_core.kubernetes.store.active_store import ActiveStore
 from moorings_core.kubernetes.store.memory import MemoryStore
 from moorings_core.network import transport_calls
 from moorings_core.ports.cluster import DnsConfig
-from moorings_core.ports.network import ERROR
+from moorings_core.ports.network import ERROR, Transport
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import annotation_of, name_of
 from moorings_core.swaps import phases
@@ -39,7 +39,7 @@ ROUTED = {"port": "network", "backend": "routed"}
 UNDERLAY = {"port": "network", "backend": "underlay"}
 
 
-class Vendor:
+class Vendor(Transport):
     """A network backend and its transport, which hangs in the method that `fault` names if it is `routed`."""
 
     def __init__(self, name, fault):
@@ -71,6 +71,9 @@ class Vendor:
         hangs = (self.name, method) == ("routed", self._fault.method)
         self._fault.has_hung |= hangs
         return hangs
+
+    def overhead(self, addresses):
+        return 0
 
 
 @pytest.fixture

@@ -8,12 +8,13 @@ from moorings_core.ports.store import (
     Page,
     PreconditionFailed,
     Record,
+    Store,
     StoreEvent,
     StoreUnavailable,
 )
 
 
-class Shelf:
+class Shelf(Store):
     shared, durable, most = False, False, 1000
 
     def __init__(self):

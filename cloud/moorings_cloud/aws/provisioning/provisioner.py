@@ -23,6 +23,7 @@ from moorings_core.ports.provisioning import (
     ClusterSettings,
     HostKeysUnavailable,
     Machine,
+    Provisioner,
     ProvisioningContext,
     ZoneExhausted,
 )
@@ -43,7 +44,7 @@ from .tagged_type import NETWORK
 STRAY = "a Spot request launched it in place of a terminated one, without tags"
 
 
-class AwsProvisioner:
+class AwsProvisioner(Provisioner):
     """One cluster in one region. See `ports.provisioning.Provisioner`."""
 
     keeps_keys = False

@@ -27,6 +27,7 @@ from moorings_core.ports.provisioning import (
     HostKeysUnavailable,
     KeptDisks,
     Machine,
+    Provisioner,
     ProvisioningContext,
 )
 
@@ -60,7 +61,7 @@ def _advised() -> Iterator[None]:
         raise
 
 
-class GceProvisioner:
+class GceProvisioner(Provisioner):
     """One cluster in one region of a project. In a project whose APIs are not enabled, nothing exists yet."""
 
     keeps_keys = True

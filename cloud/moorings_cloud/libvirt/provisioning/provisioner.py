@@ -20,7 +20,7 @@ from moorings_cloud.libvirt.provider import NAME, LibvirtProvider
 from moorings_cloud.metal.pools import parse_pools
 from moorings_core.base.values import quantity
 from moorings_core.ports.machines import PoolConfig
-from moorings_core.ports.provisioning import CloudResource, ClusterSettings, Machine, MachineState, ProvisioningContext
+from moorings_core.ports.provisioning import CloudResource, ClusterSettings, Machine, MachineState, Provisioner, ProvisioningContext
 
 from . import marker
 from .blueprint import TYPE, Blueprint
@@ -30,7 +30,7 @@ ADDRESS_SECONDS = 600.0
 """How long a guest on an existing network may take until it has an address"""
 
 
-class LibvirtProvisioner:
+class LibvirtProvisioner(Provisioner):
     """One cluster on its hypervisors. See `ports.provisioning.Provisioner`. patience: seconds that a guest gets to shut down."""
 
     keeps_keys = True

@@ -14,7 +14,7 @@ from moorings_cni.transports.unreachable import Problems
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Link
 from moorings_core.kernel.rtnetlink.objects import BLACKHOLE
-from moorings_core.ports.network import WIREGUARD_KEY, WIREGUARD_PORT, WIREGUARD_ROTATION, NetworkError, Peer, PeerChange
+from moorings_core.ports.network import WIREGUARD_KEY, WIREGUARD_PORT, WIREGUARD_ROTATION, NetworkError, Peer, PeerChange, Transport
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.sites import WIREGUARD_ENDPOINT, WIREGUARD_MTU
 
@@ -28,8 +28,8 @@ OVERHEAD4 = 60
 OVERHEAD6 = 80
 
 
-class Wireguard:
-    """An `EncryptingTransport`, which is also incremental, announcing, a tunnel and a standby."""
+class Wireguard(Transport):
+    """Carries pod traffic through a WireGuard device, and announces its public key on the Node."""
 
     name = NAME
     encrypts = True

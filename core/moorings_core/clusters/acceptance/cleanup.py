@@ -18,7 +18,7 @@ from moorings_core.clusters.lifecycle.session import Options, open_session
 from moorings_core.ports.buckets import PARAMETER, BucketUnavailable
 from moorings_core.ports.errors import MooringsError, reason_of
 from moorings_core.ports.findings import Finding
-from moorings_core.ports.provisioning import DeletesBilled, is_trial
+from moorings_core.ports.provisioning import is_trial
 
 STEP = "delete"
 PAUSES = Backoff(5.0, 60.0)
@@ -91,9 +91,8 @@ async def _delete_once(file: ClusterFile, uid: str) -> None:
             say("deleting load balancers, disks, snapshots and the network, which waits for whatever still uses them")
             await in_thread(partial(cloud.provisioner.destroy, delete_disks=True))
         except MooringsError:
-            if isinstance(cloud.provisioner, DeletesBilled):
-                with suppress(MooringsError):  # the first reason is reported, and the next attempt meets the others
-                    await in_thread(partial(cloud.provisioner.delete_billed, delete_disks=True))
+            with suppress(MooringsError):  # the first reason is reported, and the next attempt meets the others
+                await in_thread(partial(cloud.provisioner.delete_billed, delete_disks=True))
             raise
         if cloud.buckets and uid in await in_thread(partial(_bucket_owners, file, cloud)):
             await in_thread(cloud.buckets.delete)

@@ -9,7 +9,7 @@ from moorings_core.base.terminal.plan_review import Review
 from moorings_core.base.terminal.plans import Method, PlanStep
 from moorings_core.ports.findings import Finding, Verdict
 from moorings_core.ports.machines import PoolConfig
-from moorings_core.ports.provisioning import AsksAboutExchanges, AsksAccount, EnablesApis, Machine
+from moorings_core.ports.provisioning import Machine
 
 from .cloud_machines import CloudMachines
 from .errors import StepFailed, listing
@@ -20,21 +20,20 @@ LAYOUT = Layout(PROGRESS.columns, words={Verdict.SKIPPED: "not checked"})
 def review_account(cloud: CloudMachines, review: Review, *, has_bucket: bool) -> None:
     """Ask about the new machines, and report the answers and what will be billed. Blocks. Raises StepFailed, MooringsError."""
     provisioner = cloud.provisioner
-    if not isinstance(provisioner, AsksAccount):
-        return
     new = _new_machines(cloud)
     if not new:
         return
-    review.report(_bill(provisioner.billed(new), has_bucket=has_bucket))
+    if billed := provisioner.billed(new):
+        review.report(_bill(billed, has_bucket=has_bucket))
     _require_no_failure(review, "the account", provisioner.ask_account(new))
-    if not review.dry_run and isinstance(provisioner, EnablesApis) and provisioner.enable_apis():
+    if not review.dry_run and provisioner.enable_apis():
         _require_no_failure(review, "the account, with its APIs enabled", provisioner.ask_account(new))
 
 
 def growth_steps(cloud: CloudMachines) -> list[PlanStep]:
     """Return the answers about the new machines as a step of a plan. Blocks. Raises MooringsError."""
     new = _new_machines(cloud)
-    if not new or not isinstance(cloud.provisioner, AsksAccount):
+    if not new:
         return []
     return _steps("the new machines", cloud.provisioner.ask_account(new))
 
@@ -46,8 +45,6 @@ def renewal_steps(cloud: CloudMachines, resized: Sequence[Machine], replaced: Se
     or at the last renewal.
     """
     provisioner = cloud.provisioner
-    if not isinstance(provisioner, AsksAboutExchanges):
-        return []
     added = _new_machines(cloud)
     surplus = cloud.plan().surplus
     machines = [*resized, *replaced]
@@ -80,6 +77,7 @@ def _bill(resources: Sequence[str], *, has_bucket: bool) -> str:
 
 
 def _require_no_failure(review: Review, heading: str, answers: Sequence[Finding]) -> None:
-    review.report(listing(heading, map(printable, LAYOUT.lines(answers))))
+    if answers:
+        review.report(listing(heading, map(printable, LAYOUT.lines(answers))))
     if failures := [f"{answer.area}: {answer.text}" for answer in answers if answer.is_error]:
         raise StepFailed(listing("these checks failed, so nothing was created", failures))

@@ -7,10 +7,10 @@ from functools import partial
 from moorings_core.base.terminal.plans import Method, PlanStep
 from moorings_core.base.terminal.progress import say, step
 from moorings_core.base.threads import in_thread
-from moorings_core.ports.buckets import BucketUnavailable, HasBuckets
+from moorings_core.ports.buckets import BucketUnavailable
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.machines import SERVER
-from moorings_core.ports.provisioning import CloudResource, DeletesBilled, FindsKeptDisks, KeptDisks
+from moorings_core.ports.provisioning import CloudResource
 
 from .cloud_machines import CloudMachines
 from .errors import StepFailed, listing
@@ -99,7 +99,7 @@ class CloudDeletion:
                 raise
             say(f"warning: if the cluster has a bucket with backups, that remains: {error}")
         if not self.has_cluster:
-            kept = cloud.provisioner.kept_disks() if isinstance(cloud.provisioner, FindsKeptDisks) else KeptDisks()
+            kept = cloud.provisioner.kept_disks()
             self._owners = [*kept.named, *(uid for uid in kept.unnamed if uid in self._buckets)]
             self._unnamed = [uid for uid in kept.unnamed if uid not in self._buckets]
         self._left = self._resources()
@@ -130,9 +130,8 @@ class CloudDeletion:
         await self._delete_machines()
         if not self._failures and not self._cloud.unreachable_zones:
             self._session.files.remove()
-        if isinstance(provisioner, DeletesBilled):
-            with self._attempt(), step("load balancers, addresses and other billed resources"):
-                await in_thread(partial(provisioner.delete_billed, delete_disks=self._delete_data))
+        with self._attempt(), step("load balancers, addresses and other billed resources"):
+            await in_thread(partial(provisioner.delete_billed, delete_disks=self._delete_data))
         await in_thread(self._delete_buckets)
         if not self._failures:
             with self._attempt(), step("routes, firewall and network"):
@@ -157,8 +156,8 @@ class CloudDeletion:
 
     def _delete_buckets(self) -> None:
         for uid, url in self._own_buckets().items() if self._delete_data else ():
-            provisioner = self._cloud.provisioner_of(uid)
-            assert isinstance(provisioner, HasBuckets)
+            buckets = self._cloud.provisioner_of(uid).buckets()
+            assert buckets is not None
             with self._attempt(), step(f"deleting {url}"):
-                provisioner.buckets().delete()
+                buckets.delete()
                 del self._buckets[uid]

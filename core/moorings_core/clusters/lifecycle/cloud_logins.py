@@ -13,11 +13,8 @@ from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.machines import SshConfig
 from moorings_core.ports.provisioning import (
     DEFAULT_USER,
-    AuthorizesKeys,
     HostKeysUnavailable,
-    KeepsHostKeys,
     Machine,
-    PacesHostKeys,
     Provisioner,
 )
 
@@ -60,8 +57,7 @@ class HostKeys:
             self.problem = NOT_PUBLISHED
         except HostKeysUnavailable as error:
             self.problem = f"its SSH host keys can't be read from the cloud ({error}): repeat this command later"
-        if isinstance(provisioner, PacesHostKeys):
-            self._next_read = time.monotonic() + provisioner.host_key_seconds
+        self._next_read = time.monotonic() + provisioner.host_key_seconds
         return self._keys
 
 
@@ -127,8 +123,6 @@ class CloudLogins:
 
     async def _authorize(self, provisioner: Provisioner, machine: Machine) -> str:
         """Return why the machine has not been given the key, "" if it has."""
-        if not isinstance(provisioner, AuthorizesKeys):
-            return f"it does not accept the SSH key {self._identity}, and this cloud can't add one"
         if self._dry_run and (provisioner.keeps_keys or not self._identity.exists()):
             self.keyless.add(machine.name)
             return "it lacks your SSH key, which a dry run does not add"
@@ -161,7 +155,7 @@ class CloudLogins:
         return connection
 
     async def _keep_in_cloud(self, provisioner: Provisioner, machine: Machine, keys: Sequence[str]) -> None:
-        if self._dry_run or not self._may_keep_keys or not isinstance(provisioner, KeepsHostKeys):
+        if self._dry_run or not self._may_keep_keys:
             return
         try:
             await in_thread(partial(provisioner.keep_host_keys, machine, keys))

@@ -11,19 +11,17 @@ from moorings_core.base.component_helpers.node_removal import Placement
 from moorings_core.base.terminal.progress import say, step
 from moorings_core.base.threads import in_thread
 from moorings_core.config import backends
-from moorings_core.ports.buckets import Buckets, HasBuckets
+from moorings_core.ports.backend import require_base
+from moorings_core.ports.buckets import Buckets
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.machines import SERVER, PoolConfig
 from moorings_core.ports.provisioning import (
     ClusterSettings,
-    ComparesMachines,
     Machine,
     MachineState,
     Provisioner,
     ProvisionerBackend,
     ProvisioningContext,
-    ReportsOutages,
-    ResizesMachines,
     ZoneExhausted,
 )
 
@@ -55,9 +53,10 @@ class CloudMachines:
         self.uid = found or uid or str(uuid.uuid4())
         self.files = LocalFiles(file.config.name, self.uid)
         self.logins = CloudLogins(file.ssh, self.files, dry_run=dry_run)
-        self.provisioner = self._backend.create(ProvisioningContext(file.config, self.uid, self.logins.user))
+        context = ProvisioningContext(file.config, self.uid, self.logins.user)
+        self.provisioner: Provisioner = require_base(self._backend.create(context), Provisioner)
         self.machines = {machine.name: machine for machine in self.provisioner.machines()}
-        self.unreachable_zones = tuple(self.provisioner.unreachable_zones()) if isinstance(self.provisioner, ReportsOutages) else ()
+        self.unreachable_zones = tuple(self.provisioner.unreachable_zones())
         """Any machines there are missing in `machines`"""
         self._launched: set[str] = set()
         self.placement = Placement((), (), ())
@@ -68,7 +67,7 @@ class CloudMachines:
     @property
     def buckets(self) -> Buckets | None:
         """Those for backups of the store, if the cloud has any."""
-        return self.provisioner.buckets() if isinstance(self.provisioner, HasBuckets) else None
+        return self.provisioner.buckets()
 
     def require_machines(self) -> None:
         """Raise NotCreated if the cluster is known to have none."""
@@ -98,7 +97,7 @@ class CloudMachines:
         """Return the machines that differ from their pool, with what they have in place of its values. Blocks. Raises MooringsError."""
         found = {}
         for pool in self._file.config.machines.pools:
-            known = self.provisioner.deviations(pool) if isinstance(self.provisioner, ComparesMachines) else {}
+            known = self.provisioner.deviations(pool)
             for machine in self.machines.values():
                 if machine.pool == pool.name and machine.state != MachineState.DELETING:
                     found[machine.name] = list(known.get(machine.name, ()))
@@ -111,11 +110,10 @@ class CloudMachines:
         pool = self.pool_of(machine)
         if SERVER not in machine.roles or (pool.zones and machine.zone not in pool.zones):
             return False
-        return isinstance(self.provisioner, ResizesMachines) and self.provisioner.can_resize(machine, pool)
+        return self.provisioner.can_resize(machine, pool)
 
     async def stop(self, machine: Machine) -> None:
         """Stop a machine that has its pool's type. A provisioner offers that only as the first half of a resize. Raises MooringsError."""
-        assert isinstance(self.provisioner, ResizesMachines)
         await in_thread(partial(self.provisioner.resize_machine, machine, self.pool_of(machine)))
         self.machines[machine.name] = replace(machine, state=MachineState.STOPPED)
 
@@ -141,7 +139,6 @@ class CloudMachines:
         return NotResized(f"{failure}. It runs with its former type {machine.type} again")
 
     async def _restart_as(self, machine: Machine, pool: PoolConfig) -> None:
-        assert isinstance(self.provisioner, ResizesMachines)
         await in_thread(partial(self.provisioner.resize_machine, machine, pool))
         await self._start(machine, pool)
 

@@ -25,7 +25,7 @@ from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, ServiceUnavailable
 from moorings_core.ports.feature_gates import GENERIC_WORKLOAD
 from moorings_core.ports.objects import Key, Object, Resource, name_of
-from moorings_core.ports.store import Store, StoreError, write_problem
+from moorings_core.ports.store import Store, StoreError
 
 from .access import bootstrap_policy
 from .access.authorizer import UnionAuthorizer
@@ -313,7 +313,7 @@ class ApiServer:
 
     def _write_problem(self) -> str:
         """Return why the store refuses writes: another server's store may accept them."""
-        problem = write_problem(self.core.store)
+        problem = self.core.store.problem
         return f"writes are refused: {problem}" if problem else ""
 
     def _start_problem(self) -> str:

@@ -27,8 +27,6 @@ from moorings_core.ports.store import (
     Store,
     StoreError,
     StoreEvent,
-    recent_deletions,
-    write_problem,
 )
 
 MARK = b"\0aes-256-gcm:1:"
@@ -44,7 +42,7 @@ class CorruptValue(StoreError):
     """Authentication of an encrypted value failed: it is damaged, changed, or was moved from another key."""
 
 
-class EncryptedStore:
+class EncryptedStore(Store):
     """A store whose `inner` one never sees the values of some resources. prefixes: where those are stored."""
 
     def __init__(self, inner: Store, keyring: Keyring, prefixes: Iterable[str]) -> None:
@@ -54,33 +52,33 @@ class EncryptedStore:
         """Objects that were read encrypted, although their resource is not configured for it"""
 
     @property
-    def shared(self) -> bool:
+    def shared(self) -> bool:  # type: ignore[override]
         """Whether other servers write to it, too."""
         return self.inner.shared
 
     @property
-    def durable(self) -> bool:
+    def durable(self) -> bool:  # type: ignore[override]
         """Whether what was acknowledged outlives this process."""
         return self.inner.durable
 
     @property
-    def most(self) -> int:
+    def most(self) -> int:  # type: ignore[override]
         """Operations in one commit at most."""
         return self.inner.most
 
     @property
-    def revision(self) -> int:
+    def revision(self) -> int:  # type: ignore[override]
         """The newest committed revision."""
         return self.inner.revision
 
     @property
-    def problem(self) -> str:
+    def problem(self) -> str:  # type: ignore[override]
         """Why the newest write was refused, "" when it was taken."""
-        return write_problem(self.inner)
+        return self.inner.problem
 
     async def recent_deletions(self) -> RecentDeletions | None:
         """Return what was deleted lately, None if that is not known. Raises StoreUnavailable."""
-        return await recent_deletions(self.inner)
+        return await self.inner.recent_deletions()
 
     async def latest(self) -> int:
         """Return a revision that contains every write acknowledged before. Raises StoreUnavailable."""

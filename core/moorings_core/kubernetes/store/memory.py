@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 from sortedcontainers import SortedDict
 
-from moorings_core.ports.store import Batches, Compacted, Operation, Page, Record, StoreContext, StoreEvent, StoreUnavailable
+from moorings_core.ports.store import Batches, Compacted, Operation, Page, Record, Store, StoreContext, StoreEvent, StoreUnavailable
 
 from .preconditions import assign_revisions
 from .watchers import Watchers, event_of
@@ -27,7 +27,7 @@ async def create(context: StoreContext, parameters: Mapping[str, Any]) -> Memory
     return await MemoryStore.open(context.directory, parameters)
 
 
-class MemoryStore:
+class MemoryStore(Store):
     """All records and their whole history in memory."""
 
     shared, durable, most = False, False, 1_000_000
@@ -46,7 +46,7 @@ class MemoryStore:
         return cls()
 
     @property
-    def revision(self) -> int:
+    def revision(self) -> int:  # type: ignore[override]
         """The newest revision."""
         return self._revision
 

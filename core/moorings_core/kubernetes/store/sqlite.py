@@ -28,6 +28,7 @@ from moorings_core.ports.store import (
     PutRecord,
     RecentDeletions,
     Record,
+    Store,
     StoreContext,
     StoreError,
     StoreEvent,
@@ -76,7 +77,7 @@ class CorruptStore(StoreError):
     """A stored value does not match its checksum: restore the file from a backup."""
 
 
-class SqliteStore:
+class SqliteStore(Store):
     """A store in one file."""
 
     shared, durable, most = False, True, 100_000
@@ -105,12 +106,12 @@ class SqliteStore:
         return store
 
     @property
-    def problem(self) -> str:
+    def problem(self) -> str:  # type: ignore[override]
         """Why the newest write was refused, "" when it was taken."""
         return self._writer.problem
 
     @property
-    def revision(self) -> int:
+    def revision(self) -> int:  # type: ignore[override]
         """The newest durable revision."""
         return self._committed
 

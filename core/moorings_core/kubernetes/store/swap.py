@@ -25,8 +25,6 @@ from moorings_core.ports.store import (
     StoreError,
     StoreEvent,
     StoreUnavailable,
-    recent_deletions,
-    write_problem,
 )
 
 from .verification import require_equal
@@ -43,7 +41,7 @@ class StoreSwapRefused(StoreError):
     """The store was not swapped, everything is as before; the message says why."""
 
 
-class SwappableStore:
+class SwappableStore(Store):
     """Delegates everything to the current store."""
 
     def __init__(self, store: Store) -> None:
@@ -69,33 +67,33 @@ class SwappableStore:
         self._exchanging = False
 
     @property
-    def shared(self) -> bool:
+    def shared(self) -> bool:  # type: ignore[override]
         """Whether other servers write to it, too."""
         return self._current.shared
 
     @property
-    def durable(self) -> bool:
+    def durable(self) -> bool:  # type: ignore[override]
         """Whether what was acknowledged outlives this process."""
         return self._current.durable
 
     @property
-    def most(self) -> int:
+    def most(self) -> int:  # type: ignore[override]
         """Operations in one commit at most."""
         return self._current.most
 
     @property
-    def revision(self) -> int:
+    def revision(self) -> int:  # type: ignore[override]
         """The newest committed revision known here."""
         return self._to_show(self._current, self._current.revision)
 
     @property
-    def problem(self) -> str:
+    def problem(self) -> str:  # type: ignore[override]
         """Why the newest write was refused, "" when it was taken."""
-        return write_problem(self._current)
+        return self._current.problem
 
     async def recent_deletions(self) -> RecentDeletions | None:
         """Return what was deleted lately, None if that is not known. Raises StoreUnavailable."""
-        return await recent_deletions(self._current)
+        return await self._current.recent_deletions()
 
     async def latest(self) -> int:
         """Return a revision that contains every write acknowledged before."""

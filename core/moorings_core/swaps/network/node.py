@@ -15,7 +15,7 @@ from moorings_core.network.transport_keeper import TransportKeeper, create_trans
 from moorings_core.ports.backend import Preflight
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.errors import reason_of
-from moorings_core.ports.network import NetworkBackend, NetworkError, ReconfigurableNetwork, StandbyTransport, Transport
+from moorings_core.ports.network import NetworkBackend, NetworkError, ReconfigurableNetwork, Transport
 from moorings_core.ports.node import NodeComponent, NodeContext
 from moorings_core.ports.objects import resource_version_of
 from moorings_core.swaps.choice import Choice
@@ -206,7 +206,7 @@ class NetworkSwap:
         """Raises NetworkError with what prevents it, once routers have had their time."""
         if obstacle := self._keeper.obstacle(config.backend):
             transport = create_transport(self._context, config)
-            if not isinstance(transport, StandbyTransport) or time.monotonic() - self._stage_started >= transport.settling_seconds:
+            if time.monotonic() - self._stage_started >= transport.settling_seconds:
                 raise NetworkError(obstacle)
         return self._keeper.has_settled(config.backend)
 

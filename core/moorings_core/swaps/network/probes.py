@@ -16,7 +16,8 @@ from moorings_core.kernel import rtnetlink
 from moorings_core.network.probe_pod import Ping, ProbePod, echo, probe_addresses
 from moorings_core.network.transport_calls import CALL_SECONDS
 from moorings_core.network.transport_keeper import TransportKeeper
-from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError, Peer, SpeaksToRouters, StandbyTransport, Transport
+from moorings_core.ports.backend import Unsupported
+from moorings_core.ports.network import TRIAL_PROTOCOL, NetworkError, Peer, Transport
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.ranges import is_within, versions_of
 from moorings_core.swaps.directives import follows_directives
@@ -103,8 +104,6 @@ class Probes:
     async def trial(self, swap: str, mtu: int, transport: Transport) -> ProbeResult:
         """Probe over a transport that stands by. Where it can't be tried yet, the baseline shows whether probes can verify it later."""
         answering = {probe.peer for probe, has_passed in (self._baseline(swap) or {}).items() if has_passed and probe.is_full_size}
-        if not isinstance(transport, StandbyTransport):
-            return ProbeResult(reached=tuple(sorted(answering)))
         await self.open()
         own, peers = await self._keeper.peers()
         pings = {probe: ping for probe, ping in (await self._planned(swap, mtu)).items() if self._has_probe_pod(probe.peer)}
@@ -113,6 +112,8 @@ class Probes:
         self._may_have_routes = True
         try:
             await await_backend(transport.name, transport.route_probes(own, targets), CALL_SECONDS)
+        except Unsupported:
+            return ProbeResult(reached=tuple(sorted(answering)))
         except NetworkError as error:
             await asyncio.sleep(sum(WAITS))  # as long as any failing round
             return ProbeResult(failed={probe.peer: str(error) for probe in pings}, settling=transport.settling_seconds)
@@ -129,14 +130,14 @@ class Probes:
     async def verify(self, swap: str, mtu: int, transport: Transport) -> ProbeResult:
         """Probe over the active transport, and towards the outside."""
         result = await self._result(swap, await self._planned(swap, mtu))
-        if isinstance(transport, SpeaksToRouters):  # a session with new parameters starts only at the switch
-            own, _ = await self._keeper.peers()
-            try:
-                await await_backend(transport.name, transport.require_routers(own), CALL_SECONDS)
-            except NetworkError as error:
-                await asyncio.sleep(sum(WAITS))  # as long as any failing round
-                failed = dict.fromkeys(result.reached or (own.name,), str(error)) | dict(result.failed)
-                return replace(result, failed=failed, settling=transport.settling_seconds)
+        # A session with new parameters starts only at the switch.
+        own, _ = await self._keeper.peers()
+        try:
+            await await_backend(transport.name, transport.require_routers(own), CALL_SECONDS)
+        except NetworkError as error:
+            await asyncio.sleep(sum(WAITS))  # as long as any failing round
+            failed = dict.fromkeys(result.reached or (own.name,), str(error)) | dict(result.failed)
+            return replace(result, failed=failed, settling=transport.settling_seconds)
         return replace(result, cut_off=tuple(await self._way_out.cut_off(swap, await self.open())))
 
     def _baseline(self, swap: str) -> dict[Probe, bool | str] | None:

@@ -116,7 +116,7 @@ class NodeRanges:
         probes = await self._open_probes(network)
         transport = network.transport()
         result = await probes.verify(directive.swap, await network.pod_mtu(), transport)
-        return asdict(replace(result, settling=getattr(transport, "settling_seconds", 0.0)))
+        return asdict(replace(result, settling=transport.settling_seconds))
 
     async def _started_network(self, assignment: Assignment) -> NetworkSwap | None:
         """Return None where no transport of moorings runs."""

@@ -9,13 +9,13 @@ from collections.abc import Sequence
 from typing import Any
 
 from moorings_cni.backend import Backend
-from moorings_core.ports.network import NetworkError, Peer
+from moorings_core.ports.network import NetworkError, Peer, Transport
 from moorings_core.ports.node import NodeContext
 
 PROTOCOL, FAMILIES = "99", ("-4", "-6")
 
 
-class Ferry:
+class Ferry(Transport):
     """A `ports.network.Transport`."""
 
     name = "ferry"

@@ -21,8 +21,12 @@ def create(context, parameters):
 
     if isinstance(context, NodeContext):
         from moorings_gateway.node.component import GatewayNode
+        from moorings_gateway.node.data_plane import DataPlane
 
-        return GatewayNode(context, parameters, lambda: Skiff(context, parameters.get("fault")))
+        class Plane(Skiff, DataPlane):
+            """The base class is added here, because the data plane's process imports nothing of moorings."""
+
+        return GatewayNode(context, parameters, lambda: Plane(context, parameters.get("fault")))
     from moorings_gateway.controller.main import GatewayController
 
     return GatewayController(context.client, parameters)

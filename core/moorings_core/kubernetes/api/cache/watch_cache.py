@@ -19,7 +19,7 @@ from moorings_core.base.time_slice import TimeSlice
 from moorings_core.kubernetes.api.formats import json_body, json_encoding
 from moorings_core.ports.errors import ServiceUnavailable
 from moorings_core.ports.objects import Key, Object, Resource
-from moorings_core.ports.store import Compacted, PutRecord, Record, Store, StoreEvent, StoreUnavailable, recent_deletions
+from moorings_core.ports.store import Compacted, PutRecord, Record, Store, StoreEvent, StoreUnavailable
 
 from .collection import Change, Collection, Stored
 from .shared_parts import share_parts
@@ -89,7 +89,7 @@ class WatchCache:
         There is no history yet, but a watch that has missed nothing needs none: where the store knows its recent deletions, a
         collection can be watched from its last change on, and clients that lost the server need not list again.
         """
-        page, deleted = await self._store.list(""), await recent_deletions(self._store)
+        page, deleted = await self._store.list(""), await self._store.recent_deletions()
         self.revision = page.revision
         self._started = page.revision if deleted is None else deleted.since
         for collection in self._collections.values():

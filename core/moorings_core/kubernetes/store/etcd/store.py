@@ -22,6 +22,7 @@ from moorings_core.ports.store import (
     Operation,
     Page,
     Record,
+    Store,
     StoreContext,
     StoreEvent,
     StoreUnavailable,
@@ -60,7 +61,7 @@ def check(parameters: Mapping[str, Any]) -> None:
     parse_settings(parameters)
 
 
-class EtcdStore:
+class EtcdStore(Store):
     """A store on an etcd that others may use, too: under other prefixes, or as further API servers of this cluster."""
 
     shared = durable = True
@@ -128,12 +129,12 @@ class EtcdStore:
         return self._sender.numbers
 
     @property
-    def revision(self) -> int:
+    def revision(self) -> int:  # type: ignore[override]
         """The newest revision that the watch has delivered."""
         return self._newest
 
     @property
-    def problem(self) -> str:
+    def problem(self) -> str:  # type: ignore[override]
         """Why etcd refused the newest request of its kind, "" when it answered."""
         return self._members.health.problem or self._sender.problem or self._problem
 

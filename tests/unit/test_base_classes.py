@@ -1,0 +1,59 @@
+"""What a backend makes derives from the base class of its port, which has the defaults of optional methods."""
+
+from pathlib import Path
+
+import pytest
+
+from moorings_core.config.backends import create
+from moorings_core.network.transport_keeper import create_transport
+from moorings_core.ports.backend import Unsupported
+from moorings_core.ports.cluster import ClusterConfig, NetworkConfig
+from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.network import Peer, PeerChange
+from moorings_core.ports.node import NodeContext
+from moorings_core.ports.store import StoreContext
+from tests.support.packages import importable, install
+
+NODE = NodeContext("n1", (), None, ClusterConfig(), Path("/nowhere"), Path("/nowhere"))
+PACKAGE = """
+from moorings_cni.backend import Backend
+from moorings_core.ports.network import Transport
+
+class Loose:
+    name = "raft"
+    def overhead(self, addresses): return 0
+    async def accept(self, own, peers): ...
+    async def carry(self, own, peers): ...
+    async def withdraw(self): ...
+
+class Raft(Loose, Transport): ...
+
+raft = Backend(lambda context, parameters: Raft())
+loose = Backend(lambda context, parameters: Loose())
+
+async def create(context, parameters):
+    return Loose()
+"""
+
+
+@pytest.fixture(autouse=True)
+def rafts(tmp_path):
+    install(tmp_path, "rafts", PACKAGE, "[moorings.network]\nraft = rafts:raft\nloose = rafts:loose\n[moorings.store]\nloose = rafts\n")
+    with importable(tmp_path):
+        yield
+
+
+async def test_a_transport_with_only_the_required_methods_claims_nothing_more():
+    transport = create_transport(NODE, NetworkConfig(backend="raft"))
+    own = Peer("n1", (), ())
+    assert (transport.encrypts, transport.tunnelled(own, ()), transport.own_annotations) == (False, None, None)
+    assert await transport.change_peers(PeerChange(), carries=True) is False
+    with pytest.raises(Unsupported):
+        await transport.route_probes(own, {})
+
+
+async def test_a_class_without_its_base_is_refused_with_the_remedy(tmp_path):
+    with pytest.raises(MooringsError, match=r"rafts.Loose has to derive from moorings_core.ports.network.Transport"):
+        create_transport(NODE, NetworkConfig(backend="loose"))
+    with pytest.raises(MooringsError, match=r"rafts.Loose has to derive from moorings_core.ports.store.Store"):
+        await create("store", "loose", StoreContext(tmp_path), {})
