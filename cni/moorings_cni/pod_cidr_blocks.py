@@ -18,9 +18,10 @@ from typing import Any
 
 from moorings_core.base.addresses import parse_network
 from moorings_core.base.log import get_logger
+from moorings_core.client.editing import retry_on_conflict
 from moorings_core.client.resources import CONFIG_MAPS, NODES
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, NotFound
+from moorings_core.ports.errors import AlreadyExists, ApiError, NotFound
 from moorings_core.ports.network import CLAIMS, RANGES, NetworkError
 from moorings_core.ports.objects import Object, annotations_of
 
@@ -30,7 +31,6 @@ log = get_logger(__name__)
 NAMESPACE = "kube-system"
 BITS = range(2, 13)
 """Of a block's addresses: 4 to 4096."""
-MAX_ATTEMPTS = 20
 
 
 class BlockPool:
@@ -160,21 +160,19 @@ class NodeBlocks:
 
     async def _write(self, line: Callable[[Mapping[str, str]], str]) -> str:
         """Change this node's line by compare and swap; return it. Lines of nodes that are gone go with it."""
-        for _ in range(MAX_ATTEMPTS):
+
+        async def attempt() -> str:
             stored = await self._stored()
             claims: dict[str, str] = dict(stored.get("data") or {})
             for name in set(claims) - {self._name} - set(self._nodes()):
                 if await self._is_gone(name):
                     del claims[name]
             claims[self._name] = line(claims)
-            if claims == (stored.get("data") or {}):
-                return claims[self._name]
-            try:
+            if claims != (stored.get("data") or {}):
                 await self._client.update(CONFIG_MAPS, stored | {"data": claims})
-            except Conflict:
-                continue
             return claims[self._name]
-        raise NetworkError(f"ConfigMap {NAMESPACE}/{CLAIMS} could not be updated: too many conflicts")
+
+        return await retry_on_conflict(attempt)
 
     async def _stored(self) -> Object:
         try:

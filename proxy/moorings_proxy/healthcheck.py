@@ -11,12 +11,12 @@ import time
 from collections.abc import Callable, Sequence
 from functools import partial
 
+from moorings_core.base.http.pages import Reply, answer
 from moorings_core.base.log import get_logger
 from moorings_core.ports.objects import Key
 from moorings_core.ports.proxy import Delta
 
 log = get_logger(__name__)
-READ_TIMEOUT = 5.0
 LATE = 120.0
 """Seconds that changes may wait before the proxy counts as unhealthy: twice kube-proxy's period of syncs and more, as there."""
 
@@ -86,7 +86,8 @@ class HealthServers:
             self._servers.pop(gone).close()
         for name, port in wanted - self._servers.keys():
             try:
-                self._servers[name, port] = await asyncio.start_server(partial(self._answer, name), self._addresses, port, reuse_port=True)
+                handler = partial(answer, partial(self._reply, name))
+                self._servers[name, port] = await asyncio.start_server(handler, self._addresses, port, reuse_port=True)
             except OSError as error:
                 if (name, port) not in self._unbound:
                     log.warning("listening on a healthCheckNodePort failed", service=name, port=port, error=str(error))
@@ -98,21 +99,8 @@ class HealthServers:
             server.close()
         self._servers = {}
 
-    async def _answer(self, name: Key, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        try:
-            async with asyncio.timeout(READ_TIMEOUT):
-                await reader.readuntil(b"\r\n\r\n")
-                writer.write(self._reply(name))
-                await writer.drain()
-        except (TimeoutError, OSError, asyncio.IncompleteReadError, asyncio.LimitOverrunError):
-            pass
-        finally:
-            writer.close()
-
-    def _reply(self, name: Key) -> bytes:
+    def _reply(self, name: Key, path: str, client: str) -> Reply:
         (_, count), healthy = self._told.get(name, (0, 0)), self._proxy.healthy
         service = {"namespace": name.namespace, "name": name.name}
         body = json.dumps({"service": service, "localEndpoints": count, "serviceProxyHealthy": healthy}).encode()
-        status = "200 OK" if count and healthy else "503 Service Unavailable"
-        head = f"HTTP/1.1 {status}\r\nContent-Type: application/json\r\nContent-Length: {len(body)}\r\nConnection: close\r\n"
-        return head.encode() + f"X-Load-Balancing-Endpoint-Weight: {count}\r\n\r\n".encode() + body
+        return Reply(200 if count and healthy else 503, "application/json", body, (("X-Load-Balancing-Endpoint-Weight", str(count)),))

@@ -6,12 +6,12 @@ Source: the cloud node controller and the cloud node lifecycle controller of k8s
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable
-from datetime import UTC, datetime
 from ipaddress import ip_address
 from typing import Literal
 
 from moorings_cloud.engine.provider import Instance
 from moorings_core.base.component_helpers.node_conditions import is_ready
+from moorings_core.ports import timestamps
 from moorings_core.ports.cloud import PROVIDED_IP, UNINITIALIZED
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.machines import SPOT_LABEL
@@ -142,7 +142,7 @@ def shutdown_patch(node: Object, *, shut_down: bool, is_off: bool = False) -> Ob
     present = node["spec"].get("taints") or ()
     taints = [taint for taint in present if taint["key"] != SHUTDOWN and not OUT_OF_SERVICE.items() <= taint.items()]
     if is_off and all(taint["key"] != OUT_OF_SERVICE["key"] for taint in taints):
-        taints.append(OUT_OF_SERVICE | {"timeAdded": f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}"})
+        taints.append(OUT_OF_SERVICE | {"timeAdded": timestamps.now()})
     taints += [{"key": SHUTDOWN, "effect": "NoSchedule"}] if shut_down else []
     return {"metadata": {"resourceVersion": resource_version_of(node)}, "spec": {"taints": taints or None}}
 

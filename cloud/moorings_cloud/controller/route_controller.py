@@ -7,7 +7,6 @@ import asyncio
 from collections import OrderedDict
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
-from datetime import UTC, datetime
 from functools import partial
 from itertools import islice
 from typing import Any
@@ -18,6 +17,7 @@ from moorings_cloud.engine.provider import ClusterView, RoutesByNode
 from moorings_core.base.log import get_logger
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import NODES
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Patch
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Object, condition_of, name_of
@@ -206,6 +206,6 @@ def _condition(node: Object) -> tuple[str, str]:
 
 
 def _patch(status: str, reason: str, message: str) -> Object:
-    now = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    now = timestamps.now()
     about = {"type": "NetworkUnavailable", "status": status, "reason": reason, "message": message}
     return {"status": {"conditions": [{**about, "lastHeartbeatTime": now, "lastTransitionTime": now}]}}

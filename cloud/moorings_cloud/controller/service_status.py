@@ -1,12 +1,13 @@
 """What the status of a Service says of its load balancer: the addresses, and a condition with the reason where there are none. Pure."""
 
 from collections.abc import Sequence
-from datetime import UTC, datetime
 from typing import NamedTuple
 
 from moorings_cloud.engine.errors import CloudError
 from moorings_cloud.engine.stacks import StackError
+from moorings_core.ports import timestamps
 from moorings_core.ports.cloud import PENDING_REASON
+from moorings_core.ports.conditions import dated
 from moorings_core.ports.objects import Object, condition_of
 
 from .services import ingress_of, with_mode
@@ -44,7 +45,5 @@ def status_patch(service: Object, condition: str, ingress: Sequence[Object] | No
     else:
         wanted = {"status": str(readiness.ready), "reason": readiness.reason, "message": readiness.message}
         if known is None or any(known.get(field) != value for field, value in wanted.items()):
-            same = known is not None and known["status"] == wanted["status"]
-            since = known["lastTransitionTime"] if known is not None and same else datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
-            status["conditions"] = [{"type": condition, **wanted, "lastTransitionTime": since}]
+            status["conditions"] = [dated({"type": condition, **wanted}, known, timestamps.now())]
     return {"status": status} if status else None

@@ -1,11 +1,11 @@
 """Waiting for what a cloud does after it has answered, and for other calls."""
 
-import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from threading import Lock
 from typing import TypeVar
 
+from moorings_core.base import polling
 from moorings_core.ports.disks import DiskInUse
 
 from .errors import TookTooLong
@@ -20,13 +20,7 @@ def until(read: Callable[[], T | None], seconds: float, what: str) -> T:
 
     read: paced by a `batch.Batch`; the longer it takes, the rarer it is asked. what: is waited for, as "volume 1 is attached".
     """
-    begun = time.monotonic()
-    while (found := read()) is None:
-        passed = time.monotonic() - begun
-        if passed > seconds:
-            raise TookTooLong(f"waited {seconds:.0f} s until {what}")
-        time.sleep(min(passed / 10, 5, max(seconds - passed, 0)))
-    return found
+    return polling.until(read, seconds, lambda passed: min(passed / 10, 5), lambda: TookTooLong(f"waited {seconds:.0f} s until {what}"))
 
 
 class KeyedLocks:

@@ -11,7 +11,7 @@ from typing import TypeVar
 
 from moorings_cloud.excluded_nodes import is_excluded
 from moorings_core.base.addresses import parse_address
-from moorings_core.base.component_helpers import conditions
+from moorings_core.ports import conditions
 from moorings_core.ports.network import EGRESS_HELD
 from moorings_core.ports.objects import Key, Object, key_of, labels_of, name_of, namespace_of, spec_of, status_of
 

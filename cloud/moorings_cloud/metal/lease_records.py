@@ -9,7 +9,7 @@ partition, or with several links, both are holders and would never stop.
 Source: coordination.k8s.io/v1 Lease.
 """
 
-import datetime
+import time
 from collections.abc import Callable
 from contextlib import suppress
 
@@ -17,6 +17,7 @@ from moorings_core.base.log import get_logger
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import LEASES
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, Conflict, NotFound
 from moorings_core.ports.objects import Key, Object, annotations_of, name_of, spec_of
@@ -117,7 +118,7 @@ def new_lease(name: str, service: Key, spec: Object) -> Object:
 
 def record(node: str, previous: Object | None) -> Object:
     """Return the spec that says: this node answers now. A change of node is counted."""
-    now = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+    now = timestamps.micro_stamp(time.time())
     transitions = int(spec_of(previous or {}).get("leaseTransitions") or 0) + (1 if previous else 0)
     return {
         "holderIdentity": node,

@@ -7,10 +7,10 @@ apiVersion only. The group is another one: MetalLB may be installed in the same 
 import asyncio
 from collections.abc import Callable
 
-from moorings_core.base.component_helpers.conditions import is_true
 from moorings_core.base.log import get_logger
 from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS
 from moorings_core.ports.client import Client
+from moorings_core.ports.conditions import is_true
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, NotFound
 from moorings_core.ports.objects import Object, Resource, name_of
 

@@ -8,7 +8,9 @@ from dataclasses import dataclass, field
 from ipaddress import ip_network
 
 from moorings_core.base.scheme.selectors import LabelSelector, from_label_selector
+from moorings_core.ports import timestamps
 from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.conditions import dated
 from moorings_core.ports.objects import Object, is_deleting, name_of, spec_of
 from moorings_core.ports.objects import status_of as stored_status_of
 
@@ -117,9 +119,7 @@ def status_of(obj: Object, use: PoolUse, problem: str, now: datetime.datetime) -
 
     def condition(kind: str, holds: bool, reason: str, message: str) -> Object:
         made = {"type": kind, "status": str(holds), "reason": reason, "message": message, "observedGeneration": generation}
-        before = known.get(kind, {})
-        moved = before.get("status") != made["status"]
-        return made | {"lastTransitionTime": now.strftime("%Y-%m-%dT%H:%M:%SZ") if moved else before["lastTransitionTime"]}
+        return dated(made, known.get(kind), timestamps.stamp(now))
 
     counts = {f"{word}{family}": min(count, MOST) for word in ("assigned", "available") for family, count in getattr(use, word).items()}
     ready = condition("Ready", not problem, "Invalid" if problem else "InUse", problem)

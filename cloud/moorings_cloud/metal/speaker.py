@@ -9,12 +9,12 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from moorings_core.base.addresses import parse_address
-from moorings_core.base.component_helpers.conditions import is_ready
 from moorings_core.base.log import get_logger
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, NODES, SERVICES
 from moorings_core.config import cluster_map
 from moorings_core.ports.cloud import Reach
+from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Key, Object, key_of, labels_of, name_of, uid_of

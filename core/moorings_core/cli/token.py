@@ -12,6 +12,7 @@ from moorings_core.base.terminal.plans import Method, PlanStep
 from moorings_core.base.values.durations import flag_seconds, with_unit
 from moorings_core.client.http import HttpClient
 from moorings_core.clusters.nodes import join_tokens
+from moorings_core.ports import timestamps
 
 from .admin_connection import with_server
 from .cluster_options import LAB_ARGUMENT, ChosenCluster
@@ -64,7 +65,7 @@ def list_(cluster: ChosenCluster, output: str) -> None:
     rows = [("ID", "EXPIRES", "USED", "NODE")]
     entries = []
     for token in cluster.run(join_tokens.list_tokens):
-        expires = f"{token.expires:%Y-%m-%dT%H:%M:%SZ}" if token.expires else None
+        expires = timestamps.stamp(token.expires) if token.expires else None
         rows.append((token.identity, expires or "never", "yes" if token.is_used else "no", token.node or "any"))
         entries.append({"id": token.identity, "expires": expires, "used": token.is_used, "node": token.node})
     if output == "json":

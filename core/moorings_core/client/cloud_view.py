@@ -16,16 +16,16 @@ from typing import Any, cast
 import orjson
 
 from moorings_core.ports.client import Client, ObjectList, Patch, PatchType, WatchEvent, Write
-from moorings_core.ports.errors import ApiError, Conflict
-from moorings_core.ports.objects import Object, Resource, annotations_of, resource_version_of, status_of
+from moorings_core.ports.errors import ApiError
+from moorings_core.ports.objects import Object, Resource, annotations_of, status_of
 
+from .editing import only_for, retry_on_conflict
 from .resources import SERVICES
 
 ADDRESSES = "moorings.dev/cloud-addresses"
 """Annotation of a Service: the entries of status.loadBalancer.ingress by the name of their cloud, as JSON"""
 LEFT = "moorings.dev/cloud-left"
 """Annotation of a Service: the names of the clouds that give it up, separated by commas"""
-ATTEMPTS = 5
 
 
 def ingress_of(service: Object) -> list[Object]:
@@ -128,20 +128,17 @@ class CloudView:
         if written is None:
             return self._seen(resource, await self._client.patch(resource, name, namespace, patch, type=type, subresource=subresource))
         assert isinstance(patch, dict)
-        for attempt in range(ATTEMPTS):
+        is_versioned = "resourceVersion" in (patch.get("metadata") or {})
+
+        async def attempt() -> Object:
             stored = await self._client.get(SERVICES, name, namespace)
             if self._seen(SERVICES, stored) is stored:
                 return await self._client.patch(SERVICES, name, namespace, patch, type=type, subresource=subresource)
             whole = self._divided(stored, written.get("ingress") or [], patch)
-            versioned = "resourceVersion" in (patch.get("metadata") or {})
-            if not versioned:
-                whole["metadata"]["resourceVersion"] = resource_version_of(stored)
-            try:
-                return self._seen(SERVICES, await self._client.patch(SERVICES, name, namespace, whole, type=type, subresource=subresource))
-            except Conflict:
-                if versioned or attempt == ATTEMPTS - 1:
-                    raise
-        raise AssertionError("every attempt returns or raises")
+            whole = whole if is_versioned else only_for(stored, whole)
+            return self._seen(SERVICES, await self._client.patch(SERVICES, name, namespace, whole, type=type, subresource=subresource))
+
+        return await (attempt() if is_versioned else retry_on_conflict(attempt))
 
     async def delete(self, resource: Resource, name: str, namespace: str = "", **options: Any) -> None:
         """Delete an object."""

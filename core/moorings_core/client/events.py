@@ -16,6 +16,7 @@ from typing import Literal
 
 from moorings_core.base.bounded_cache import BoundedCache
 from moorings_core.base.log import get_logger
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client, Create
 from moorings_core.ports.errors import ApiError, Forbidden, NotFound
 from moorings_core.ports.objects import Object, name_of
@@ -190,7 +191,7 @@ class EventRecorder:
 
     async def _count(self, entry: _Entry, series: _Series) -> bool:
         series.count += 1
-        change: Object = {"count": series.count, "lastTimestamp": _stamp(entry.when), "message": entry.message}
+        change: Object = {"count": series.count, "lastTimestamp": timestamps.stamp(entry.when), "message": entry.message}
         try:
             await self._client.patch(EVENTS, series.name, _namespace(entry.about), change)
         except NotFound:
@@ -203,7 +204,7 @@ class EventRecorder:
         return _Series(name_of(event), 1)
 
     def _event(self, entry: _Entry, message: str) -> Object:
-        name, when = f"{entry.about['name'][:MAX_NAME].rstrip('.-')}.{time.time_ns():x}", _stamp(entry.when)
+        name, when = f"{entry.about['name'][:MAX_NAME].rstrip('.-')}.{time.time_ns():x}", timestamps.stamp(entry.when)
         combined = "" if message == entry.message else f"{message}: "
         return {
             "apiVersion": "v1",
@@ -237,7 +238,3 @@ def _identity(about: Object) -> tuple[str, ...]:
 
 def _namespace(about: Object) -> str:
     return str(about.get("namespace") or "default")
-
-
-def _stamp(when: datetime) -> str:
-    return when.strftime("%Y-%m-%dT%H:%M:%SZ")

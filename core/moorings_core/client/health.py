@@ -9,10 +9,10 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from moorings_core.base.component_helpers import container_restarts, workload_health
-from moorings_core.base.component_helpers.conditions import is_ready
 from moorings_core.base.component_helpers.container_restarts import Restart
 from moorings_core.base.component_helpers.workload_health import Baseline, Reading
 from moorings_core.ports.client import Client
+from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.errors import ApiError, Forbidden, MooringsError
 from moorings_core.ports.losses import Waiver, enumeration
 from moorings_core.ports.objects import Key, Object, key_of, name_of, status_of, uid_of

@@ -3,9 +3,9 @@
 from collections import defaultdict
 from collections.abc import Iterable
 
-from moorings_core.base.component_helpers.conditions import is_ready
 from moorings_core.base.component_helpers.workload_health import owner_of
 from moorings_core.ports.client import Client
+from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.objects import Object, condition_status, is_deleting, key_of, name_of, uid_of
 
 from .paging import all_of

@@ -6,10 +6,11 @@ anybody else may begin, as renew < duration.
 """
 
 import asyncio
+import time
 from collections.abc import Awaitable, Callable
-from datetime import UTC, datetime
 
 from moorings_core.base.log import get_logger
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, NotFound, reason_of
 from moorings_core.ports.objects import Object
@@ -105,7 +106,7 @@ class LeaderElector:
 
     async def _write(self, lease: Object | None) -> bool:
         old = (lease or {}).get("spec", {})
-        now = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+        now = timestamps.micro_stamp(time.time())
         ours = old.get("holderIdentity") == self._identity
         spec: Object = {
             "holderIdentity": self._identity,

@@ -2,10 +2,10 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
-from datetime import UTC, datetime
 
 from moorings_core.base import problems
 from moorings_core.base.log import RepeatFilter, get_logger
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object, condition_of
@@ -50,7 +50,7 @@ async def write_node_condition(client: Client, name: str, messages: Mapping[str,
         return node
     condition = {"type": CONDITION, "$patch": "delete"}
     if messages:
-        now = f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}"
+        now = timestamps.now()
         condition = {
             "type": CONDITION,
             "status": "True",

@@ -13,6 +13,7 @@ import ssl
 from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
+from functools import cache
 from typing import NamedTuple, Protocol
 
 import httptools
@@ -121,6 +122,15 @@ async def open_streams(endpoint: Endpoint, limit: int) -> tuple[asyncio.StreamRe
         if context is None:
             raise
         raise ConnectionResetError("the connection was closed before the TLS handshake was complete") from error
+
+
+@cache
+def any_certificate() -> ssl.SSLContext:
+    """Return a TLS context that verifies no server, for requests that carry no secret. It is shared, so don't change it."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
+    return context
 
 
 class Connection:

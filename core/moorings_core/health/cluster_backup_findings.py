@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from datetime import datetime, timedelta
 
 from moorings_core.base.monitoring.health_topics import Topic
-from moorings_core.kubernetes.controllers import timestamps
+from moorings_core.ports import timestamps
 from moorings_core.ports.cluster import ClusterBackupsConfig
 from moorings_core.ports.findings import Finding
 from moorings_core.volumes.cluster_backups import NAME, NAMESPACE, BackupRecord, next_time

@@ -6,6 +6,8 @@ from typing import Any, NamedTuple
 
 Object = dict[str, Any]
 """One Kubernetes object as decoded JSON. Objects handed out by a client or an informer are shared: copy before changing."""
+AnyObject = Mapping[str, Any]
+"""An `Object`, or an object with one of the types in `kinds`, that is only read."""
 
 
 class Key(NamedTuple):
@@ -62,52 +64,52 @@ class Resource:
         return "/".join(part for part in (f"{root}{scope}/{self.plural}", name, subresource) if part)
 
 
-def key_of(obj: Object) -> Key:
+def key_of(obj: AnyObject) -> Key:
     """Return the key of an object from its metadata."""
     metadata = obj["metadata"]
     return tuple.__new__(Key, (metadata.get("namespace", ""), metadata["name"]))  # in half the time of Key(...), at every event
 
 
-def name_of(obj: Object) -> str:
+def name_of(obj: AnyObject) -> str:
     """Return an object's name."""
     name: str = obj["metadata"]["name"]
     return name
 
 
-def namespace_of(obj: Object) -> str:
+def namespace_of(obj: AnyObject) -> str:
     """Return an object's namespace, which is "" if the object is cluster-scoped."""
     namespace: str = obj["metadata"].get("namespace", "")
     return namespace
 
 
-def resource_version_of(obj: Object) -> str:
+def resource_version_of(obj: AnyObject) -> str:
     """Return the resourceVersion of a stored object."""
     version: str = obj["metadata"]["resourceVersion"]
     return version
 
 
-def uid_of(obj: Object) -> str:
+def uid_of(obj: AnyObject) -> str:
     """Return the UID of a stored object."""
     uid: str = obj["metadata"]["uid"]
     return uid
 
 
-def labels_of(obj: Object) -> Mapping[str, str]:
+def labels_of(obj: AnyObject) -> Mapping[str, str]:
     """Return an object's labels."""
     return obj["metadata"].get("labels") or {}
 
 
-def annotations_of(obj: Object) -> Mapping[str, str]:
+def annotations_of(obj: AnyObject) -> Mapping[str, str]:
     """Return an object's annotations."""
     return obj["metadata"].get("annotations") or {}
 
 
-def is_deleting(obj: Object) -> bool:
+def is_deleting(obj: AnyObject) -> bool:
     """Whether an object's deletion has been requested."""
     return bool(obj["metadata"].get("deletionTimestamp"))
 
 
-def annotation_of(obj: Object, key: str) -> str:
+def annotation_of(obj: AnyObject, key: str) -> str:
     """Return one annotation, "" if the object lacks it.
 
     Args:
@@ -117,27 +119,27 @@ def annotation_of(obj: Object, key: str) -> str:
     return annotations_of(obj).get(key) or ""
 
 
-def finalizers_of(obj: Object) -> Sequence[str]:
+def finalizers_of(obj: AnyObject) -> Sequence[str]:
     """Return an object's finalizers."""
     return obj["metadata"].get("finalizers") or ()
 
 
-def owner_references_of(obj: Object) -> Sequence[Object]:
+def owner_references_of(obj: AnyObject) -> Sequence[Object]:
     """Return the references to an object's owners."""
     return obj["metadata"].get("ownerReferences") or ()
 
 
-def spec_of(obj: Object) -> Object:
+def spec_of(obj: AnyObject) -> Object:
     """Return an object's spec, or an empty one."""
     return obj.get("spec") or {}
 
 
-def status_of(obj: Object) -> Object:
+def status_of(obj: AnyObject) -> Object:
     """Return an object's status, or an empty one."""
     return obj.get("status") or {}
 
 
-def condition_of(obj: Object, kind: str) -> Object | None:
+def condition_of(obj: AnyObject, kind: str) -> Object | None:
     """Return the condition of a type from an object's status, or None.
 
     Args:
@@ -151,7 +153,7 @@ def condition_of(obj: Object, kind: str) -> Object | None:
     return None
 
 
-def condition_status(obj: Object, kind: str) -> str:
+def condition_status(obj: AnyObject, kind: str) -> str:
     """Return the status of the condition of a type: "True", "False", "Unknown", or "" if the object lacks it.
 
     Args:

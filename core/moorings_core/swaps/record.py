@@ -1,9 +1,11 @@
 """The controller's copy of one BackendSwap, and the writes of its status."""
 
 import asyncio
-from datetime import UTC, datetime, timedelta
+import time
+from datetime import UTC, datetime
 
 from moorings_core.client.resources import BACKEND_SWAPS
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object, name_of, uid_of
 
@@ -51,4 +53,4 @@ class SwapRecord:
 
 def time_in(seconds: float) -> str:
     """Return a time for the status."""
-    return (datetime.now(UTC) + timedelta(seconds=seconds)).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+    return timestamps.micro_stamp(time.time() + seconds)

@@ -1,13 +1,13 @@
 """Writes to the cluster's ConfigMap and Secret. Each changes only its own part, on the version that it has read."""
 
 from collections.abc import Callable, Collection, Mapping
-from contextlib import suppress
 
+from moorings_core.client import editing
 from moorings_core.client.resources import CONFIG_MAPS, SECRETS
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import Conflict, NotFound
-from moorings_core.ports.objects import Object, resource_version_of
+from moorings_core.ports.errors import NotFound
+from moorings_core.ports.objects import Object
 
 
 async def read_config_map(client: Client) -> Object:
@@ -28,13 +28,11 @@ async def read_file(client: Client) -> str:
 
 async def edit_file(client: Client, edit: Callable[[str], str], annotations: Mapping[str, str | None] | None = None) -> None:
     """Change the file and annotations in one write; `edit` is called again if somebody else was faster. Raises ApiError."""
-    while True:
-        config_map = await client.get(CONFIG_MAPS, NAME, NAMESPACE)
-        metadata = {"resourceVersion": resource_version_of(config_map), "annotations": dict(annotations or {})}
-        text = edit((config_map.get("data") or {}).get(FILE, ""))
-        with suppress(Conflict):
-            await client.patch(CONFIG_MAPS, NAME, NAMESPACE, {"metadata": metadata, "data": {FILE: text}})
-            return
+
+    def patch(stored: Object) -> Object:
+        return {"metadata": {"annotations": dict(annotations or {})}, "data": {FILE: edit((stored.get("data") or {}).get(FILE, ""))}}
+
+    await editing.edit(client, CONFIG_MAPS, NAME, NAMESPACE, patch)
 
 
 async def annotate(client: Client, annotations: Mapping[str, str | None]) -> None:

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from contextlib import suppress
 from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
 
 from moorings_core.base import release
+from moorings_core.client.editing import only_for, retry_on_conflict
 from moorings_core.client.resources import CONFIG_MAPS
-from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.cron_schedule import Schedule
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import AlreadyExists, Conflict, NotFound
-from moorings_core.ports.objects import Object, resource_version_of
+from moorings_core.ports.errors import NotFound
+from moorings_core.ports.objects import Object
 
 NAME = "moorings-backups"
 NAMESPACE = "kube-system"
@@ -71,17 +71,18 @@ async def read_record(client: Client) -> BackupRecord:
 
 async def edit_record(client: Client, edit: Callable[[BackupRecord], BackupRecord]) -> BackupRecord:
     """Change the record atomically, and return the result. Raises ApiError, and what `edit` raises."""
-    while True:
+
+    async def attempt() -> BackupRecord:
         config_map = await _config_map(client)
         record = edit(BackupRecord.of(config_map))
         data = record.data()
-        with suppress(AlreadyExists, Conflict, NotFound):
-            if config_map:
-                patch = {"metadata": {"resourceVersion": resource_version_of(config_map)}, "data": data}
-                await client.patch(CONFIG_MAPS, NAME, NAMESPACE, patch)
-            else:
-                await client.create(CONFIG_MAPS, {"metadata": {"name": NAME, "namespace": NAMESPACE}, "data": data})
-            return record
+        if config_map:
+            await client.patch(CONFIG_MAPS, NAME, NAMESPACE, only_for(config_map, {"data": data}))
+        else:
+            await client.create(CONFIG_MAPS, {"metadata": {"name": NAME, "namespace": NAMESPACE}, "data": data})
+        return record
+
+    return await retry_on_conflict(attempt)
 
 
 async def _config_map(client: Client) -> Object:

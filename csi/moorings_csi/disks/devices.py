@@ -5,18 +5,15 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import TypeVar
 
 from moorings_core.base.backoff import Backoff
-from moorings_core.base.polling import Attempts
+from moorings_core.base.polling import until
 from moorings_core.kernel import block_devices
 from moorings_csi.errors import Unavailable
 
-T = TypeVar("T")
 WAIT_SECONDS = 45.0
 """Less than callers wait, so that they are told why"""
-FIRST_PAUSE = 0.01
-LONGEST_PAUSE = 0.25
+PAUSES = Backoff(0.01, 0.25, factor=1.5)
 
 
 def wait_for(paths: Callable[[], Sequence[str]], volume: str) -> Path:
@@ -26,12 +23,12 @@ def wait_for(paths: Callable[[], Sequence[str]], volume: str) -> Path:
         found = next(filter(block_devices.is_present, paths()), None)
         return Path(os.path.realpath(found)) if found else None
 
-    def reason() -> str:
+    def failure() -> Unavailable:
         places = ", ".join(paths())
         detail = f"looked for {places}" if places else "its link leads to another disk"
-        return f"{volume} is attached, but has no device here: {detail}"
+        return Unavailable(f"{volume} is attached, but has no device here: {detail}")
 
-    return _until(look, reason)
+    return until(look, WAIT_SECONDS, PAUSES, failure)
 
 
 def wait_for_size(device: Path, size: int, volume: str) -> int:
@@ -42,11 +39,6 @@ def wait_for_size(device: Path, size: int, volume: str) -> int:
         found = block_devices.size(device)
         return found if found >= size else None
 
-    return _until(look, lambda: f"{device} of {volume} has {block_devices.size(device)} bytes, not {size} yet")
-
-
-def _until(look: Callable[[], T | None], reason: Callable[[], str]) -> T:
-    for _ in Attempts(WAIT_SECONDS, Backoff(FIRST_PAUSE, LONGEST_PAUSE, factor=1.5)):
-        if (found := look()) is not None:
-            return found
-    raise Unavailable(reason())
+    return until(
+        look, WAIT_SECONDS, PAUSES, lambda: Unavailable(f"{device} of {volume} has {block_devices.size(device)} bytes, not {size} yet")
+    )

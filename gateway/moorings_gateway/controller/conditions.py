@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import NamedTuple
 
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object
 
 MAX_MESSAGE = 2048
@@ -33,6 +34,6 @@ def conditions(states: Mapping[str, State | Problem | None], obj: Object, before
         state = State(False, given.reason, given.message) if isinstance(given, Problem) else given or State(True, kind)
         status = str(state.holds)
         about = {"type": kind, "status": status, "reason": state.reason, "message": state.message[:MAX_MESSAGE]}
-        time = times.get((kind, status)) or now.strftime("%Y-%m-%dT%H:%M:%SZ")
+        time = times.get((kind, status)) or timestamps.stamp(now)
         found.append({**about, "observedGeneration": obj["metadata"].get("generation", 0), "lastTransitionTime": time})
     return found

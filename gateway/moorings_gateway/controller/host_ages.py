@@ -11,6 +11,7 @@ from datetime import datetime
 
 import orjson
 
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Key, Object, key_of
 
 MAX_RECORDED = 4000
@@ -39,7 +40,7 @@ class HostAges:
         before = self._since.pop(key, {})
         if ingress is not None:
             created = ingress["metadata"].get("creationTimestamp", "")
-            added = created if ingress["metadata"].get("generation") == 1 else f"{now:%Y-%m-%dT%H:%M:%SZ}"
+            added = created if ingress["metadata"].get("generation") == 1 else timestamps.stamp(now)
             self._since[key] = {digest: max(created, before.get(digest, added)) for digest in _digests(ingress)}
 
     def order(self, ingress: Object, host: str) -> list[int | str]:

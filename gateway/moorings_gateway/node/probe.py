@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import secrets
-import ssl
 from contextlib import closing, suppress
+from functools import partial
 from ipaddress import ip_address, ip_network
 
+from moorings_core.base.http.pages import Reply, answer
+from moorings_core.client.transport import Connection, any_certificate
 from moorings_core.ports.errors import MooringsError, reason_of
 from moorings_core.ports.gateway import NAMESPACE, Parameters
 from moorings_core.ports.objects import Key
@@ -33,15 +35,9 @@ async def probe(feed: Feed, address: str, parameters: Parameters) -> None:
     """Send a request to the Ingresses' HTTP and HTTPS ports of a running feed. Raises ProbeFailed."""
     host = f"{secrets.token_hex(8)}.probe.invalid"
     token = secrets.token_hex(16).encode()
-
-    async def answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        with closing(writer), suppress(OSError, asyncio.IncompleteReadError, asyncio.LimitOverrunError):
-            async with asyncio.timeout(SECONDS):
-                await reader.readuntil(b"\r\n\r\n")
-            writer.write(b"HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: %d\r\n\r\n%s" % (len(token), token))
-
+    endpoint = partial(answer, lambda path, client: Reply(200, "text/plain", token))
     is_balancer = any(ip_address(address) in ip_network(text) for text in parameters.get("proxyProtocolFrom") or ())
-    with closing(await asyncio.start_server(answer, address, 0)) as server:
+    with closing(await asyncio.start_server(endpoint, address, 0)) as server:
         ports = {"": server.sockets[0].getsockname()[1]}
         piece = {"service": str(KEY), "family": "IPv6" if ":" in address else "IPv4", "ports": ports, "ready": [address], "terminating": []}
         feed.inject(KEY, _fragment(host), piece)
@@ -69,33 +65,27 @@ async def _expect(token: bytes, address: str, port: int, host: str, *, is_secure
             while True:
                 try:
                     for streak in range(1, IN_A_ROW + 1):
-                        response = await _request(address, port, host, is_secure=is_secure, is_balancer=is_balancer)
-                        if token not in response:
+                        status, body = await _request(address, port, host, is_secure=is_secure, is_balancer=is_balancer)
+                        if body != token:
                             break
                         if streak > longest_streak:
                             longest_streak = streak
                             deadline.reschedule(asyncio.get_running_loop().time() + SECONDS)
                     else:
                         return
-                    result = response.partition(b"\r\n")[0][:100].decode(errors="replace") or "the connection was closed"
+                    result = f"HTTP {status}"
                 except OSError as error:
                     result = reason_of(error)
                 await asyncio.sleep(RETRY_SECONDS)
     raise ProbeFailed(f"an {'HTTPS' if is_secure else 'HTTP'} request to {address} port {port} did not reach its endpoint: {result}")
 
 
-async def _request(address: str, port: int, host: str, *, is_secure: bool, is_balancer: bool) -> bytes:
+async def _request(address: str, port: int, host: str, *, is_secure: bool, is_balancer: bool) -> tuple[int, bytes]:
     reader, writer = await asyncio.open_connection(address, port, local_addr=(address, 0))
-    with closing(writer):
+    with closing(Connection(reader, writer)) as connection:
         if is_balancer:
             writer.write(b"PROXY UNKNOWN\r\n")
         if is_secure:
-            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-            context.check_hostname = False
-            context.verify_mode = ssl.CERT_NONE  # no certificate has the random name
-            await writer.start_tls(context, server_hostname=host)
-        writer.write(f"GET / HTTP/1.1\r\nhost: {host}\r\nconnection: close\r\n\r\n".encode())
-        try:
-            return await reader.readexactly(MAX_ANSWER)
-        except asyncio.IncompleteReadError as end:
-            return end.partial
+            await writer.start_tls(any_certificate(), server_hostname=host)  # no certificate has the random name
+        response = await connection.exchange("GET", "/", {"host": host, "connection": "close"}, b"")
+        return response.status, await response.read(MAX_ANSWER)

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
-from moorings_core.base.component_helpers.conditions import is_ready
+from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.objects import Object, condition_of, is_deleting, key_of, owner_references_of
 
 MAX_PODS = 20

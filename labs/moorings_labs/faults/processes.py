@@ -6,7 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TypeVar
 
-from moorings_core.base.polling import poll
+from moorings_core.base.polling import until
 from moorings_core.base.terminal.plan_review import TEXT_PREVIEW, Preview
 from moorings_core.base.terminal.plans import Method, PlanStep
 from moorings_core.ports.losses import Loss, LossKind, ObjectName
@@ -48,9 +48,7 @@ def process_of(lab: Lab, node: str, program: str) -> int:
 
 def wait_until(condition: Callable[[], T], problem: str, timeout: float = WAIT_SECONDS) -> T:
     """Return the first true result of a condition. Raises LabTimeout."""
-    if found := poll(condition, timeout, POLL_SECONDS):
-        return found
-    raise LabTimeout(f"{problem} after {timeout:g}s")
+    return until(lambda: condition() or None, timeout, POLL_SECONDS, lambda: LabTimeout(f"{problem} after {timeout:g}s"))
 
 
 def kill(lab: Lab, node: str, program: str) -> None:

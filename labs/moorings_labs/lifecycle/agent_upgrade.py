@@ -2,19 +2,20 @@
 
 import asyncio
 import socket
-import ssl
+import time
 from collections.abc import AsyncIterator, Iterable, Sequence
 from contextlib import asynccontextmanager, suppress
-from datetime import UTC, datetime
 
 from moorings_core.base import patience, release
 from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.client import problem_reports
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import LEASES, NODES
+from moorings_core.client.transport import any_certificate
 from moorings_core.config.cidr_checks import AGENT_PORT
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.kubernetes.api.version_skew import agent_version
+from moorings_core.ports import timestamps
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object, name_of
 from moorings_labs.lab import Lab, LabTimeout
@@ -74,7 +75,7 @@ async def _nodes(client: HttpClient, names: Sequence[str]) -> list[Object]:
 async def _renew_lease(client: HttpClient, node: str, period: float) -> None:
     """Stand in for an agent: with the profile fast, a node that is silent during a slow restart would lose its pods."""
     while True:
-        now = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+        now = timestamps.micro_stamp(time.time())
         with suppress(*UNANSWERED):
             await client.patch(LEASES, node, NODE_LEASES, {"spec": {"renewTime": now}})
         await asyncio.sleep(period)
@@ -110,13 +111,10 @@ async def _current_complaint(lab: Lab, client: HttpClient, name: str, baseline: 
 
 def _is_answering(lab: Lab, node: str) -> bool:
     """The kernel accepts connections for a process that hangs, but only the agent's event loop completes a TLS handshake."""
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname = False
-    context.verify_mode = ssl.CERT_NONE  # nothing is sent
     netns = f"/proc/{node_processes.program_of(lab.layout, node, 'agent')}/ns/net"
     try:
         connection = call_in(netns, lambda: socket.create_connection(("127.0.0.1", AGENT_PORT), ANSWER_SECONDS))
-        with connection, context.wrap_socket(connection):
+        with connection, any_certificate().wrap_socket(connection):
             return True
     except OSError:
         return False

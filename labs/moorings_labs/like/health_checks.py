@@ -1,5 +1,6 @@
 """The health checks of load balancers. They leave the router with the cloud's source address, and pass the machine's firewall."""
 
+import http.client
 import socket
 import struct
 from collections.abc import Collection
@@ -65,9 +66,11 @@ def _passes(probe: Probe) -> bool:
             connection.bind((probe.source, 0))
             connection.connect((probe.destination, probe.port))
             if probe.path:
-                connection.sendall(f"GET {probe.path} HTTP/1.1\r\nHost: {probe.destination}\r\nConnection: close\r\n\r\n".encode())
-                with connection.makefile("rb") as answer:
-                    return answer.readline(100).split()[1:2] == [b"200"]
-        except OSError:
+                client = http.client.HTTPConnection(probe.destination)
+                client.sock = connection
+                client.request("GET", probe.path)
+                with client.getresponse() as response:
+                    return response.status == 200
+        except (OSError, http.client.HTTPException):
             return False
     return True

@@ -12,6 +12,7 @@ import socket
 import ssl
 import sys
 from collections.abc import Callable
+from contextlib import closing, suppress
 from typing import Any
 
 Key = tuple[str, str, int]
@@ -98,7 +99,7 @@ class ProbedStream(Stream):
 
     def __init__(self, targets: Targets, path: str) -> None:
         super().__init__(targets)
-        self.request = f"GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n".encode()
+        self.path = path
         self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         self.tls.check_hostname = False
         self.tls.verify_mode = ssl.CERT_NONE  # a probe carries no secret, and clients verify the server themselves
@@ -119,7 +120,7 @@ class ProbedStream(Stream):
     async def follow(self, address: Address) -> None:
         """Keep clients off a server that is not ready while another is. Their watches would wait for ever on one that is off."""
         while True:
-            self.failures[address] = 0 if await self.is_ready(address) else self.failures[address] + 1
+            self.failures[address] = 0 if await asyncio.to_thread(self.is_ready, address) else self.failures[address] + 1
             self.targets.addresses.sort(key=lambda target: self.failures.get(target) != 0)
             if self.failures[address] >= PROBES_TO_RESET and 0 in self.failures.values():
                 for far_writer, writer in self.connections.items():
@@ -128,18 +129,15 @@ class ProbedStream(Stream):
                         far_writer.transport.abort()
             await asyncio.sleep(PROBE_PERIOD)
 
-    async def is_ready(self, address: Address) -> bool:
-        """Whether a server answers the probe with 200."""
-        try:
-            async with asyncio.timeout(PROBE_SECONDS):
-                reader, writer = await asyncio.open_connection(*address, ssl=self.tls)
-                try:
-                    writer.write(self.request)
-                    return (await reader.read(CHUNK)).startswith(b"HTTP/1.1 200")
-                finally:
-                    writer.transport.abort()
-        except OSError:
-            return False
+    def is_ready(self, address: Address) -> bool:
+        """Whether a server answers the probe with 200. Blocks."""
+        import http.client  # only labs with several servers pay for it
+
+        connection = http.client.HTTPSConnection(*address, timeout=PROBE_SECONDS, context=self.tls)
+        with closing(connection), suppress(OSError, http.client.HTTPException):
+            connection.request("GET", self.path)
+            return connection.getresponse().status == 200
+        return False
 
 
 async def carry(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

@@ -4,7 +4,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from moorings_core.base.component_helpers.conditions import is_ready
+from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.links import LinkProperties
 from moorings_core.swaps.backend_swap import status_of
 from moorings_labs.topology.model import Device

@@ -6,10 +6,10 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from functools import cached_property
 
-from moorings_core.base.component_helpers.conditions import is_ready
 from moorings_core.client.resources import BACKEND_SWAPS, NODES, PODS
 from moorings_core.kubernetes.apis.core.pod.columns import pod_status
 from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.objects import Object, Resource, name_of
 from moorings_core.swaps.backend_swap import phase_of, status_of
 from moorings_labs.faults import records

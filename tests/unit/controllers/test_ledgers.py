@@ -17,7 +17,7 @@ from hypothesis import strategies as st
 
 from moorings_core.base.scheme.kinds import built_in
 from moorings_core.client import resources as r
-from moorings_core.kubernetes.controllers import pods, timestamps, topology_hints
+from moorings_core.kubernetes.controllers import pods, topology_hints
 from moorings_core.kubernetes.controllers.budget_owners import OWNERS, SCALED
 from moorings_core.kubernetes.controllers.controller_ref import controller_of, dependents_key, reference_to, selector_of
 from moorings_core.kubernetes.controllers.daemonset import DaemonSetController
@@ -32,6 +32,7 @@ from moorings_core.kubernetes.controllers.job_policies import before
 from moorings_core.kubernetes.controllers.job_tracking import JobPods
 from moorings_core.kubernetes.controllers.nodeipam import NodeIpamController
 from moorings_core.kubernetes.controllers.statefulset import StatefulSetController
+from moorings_core.ports import timestamps
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.objects import is_deleting
 from tests.support.examples import examples

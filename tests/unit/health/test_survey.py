@@ -17,9 +17,9 @@ from moorings_core.health.driver_findings import PROVISIONER
 from moorings_core.health.exporter import HealthExporter
 from moorings_core.health.survey import ServerFacts, survey
 from moorings_core.health.swap_findings import rolled_back_swaps
-from moorings_core.kubernetes.controllers.timestamps import stamp
 from moorings_core.kubernetes.kubelet.csi.client import CsiError
 from moorings_core.ports.objects import uid_of
+from moorings_core.ports.timestamps import stamp
 from moorings_core.volumes.api import volume_move_crd
 from moorings_core.volumes.volume_moves import SWAP
 from moorings_testing import node

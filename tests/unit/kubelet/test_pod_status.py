@@ -5,8 +5,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from moorings_core.kubernetes.kubelet.pod_actions import ProbeView, RestartHistory
-from moorings_core.kubernetes.kubelet.pod_status import View, pod_status, timestamp, written
+from moorings_core.kubernetes.kubelet.pod_status import View, pod_status, written
 from moorings_core.kubernetes.kubelet.runtime_pod_status import RuntimePodStatus
+from moorings_core.ports import timestamps
 
 from .builders import container, observed, pod, run, sandbox, sidecar
 
@@ -51,7 +52,7 @@ def test_a_running_pod_is_ready_and_has_its_addresses():
     assert (found["phase"], found["podIP"]) == ("Running", "10.0.0.1")
     assert found["podIPs"] == [{"ip": "10.0.0.1"}, {"ip": "fd00::1"}]
     assert found["hostIPs"] == [{"ip": "192.0.2.1"}]
-    assert only(found)["state"] == {"running": {"startedAt": timestamp(50)}}
+    assert only(found)["state"] == {"running": {"startedAt": timestamps.unix_stamp(50)}}
     assert only(found)["containerID"] == "containerd://main-0"
     assert set(conditions(found).values()) == {"True"}
 
@@ -218,8 +219,8 @@ class TestConditions:
         assert same == known
         other = status(pod(status=known), observed(run(state="exited", code=1)), now=20.0)
         times = {c["type"]: c["lastTransitionTime"] for c in other["conditions"]}
-        assert times["Ready"] == timestamp(20)
-        assert times["PodReadyToStartContainers"] == timestamp(10)
+        assert times["Ready"] == timestamps.unix_stamp(20)
+        assert times["PodReadyToStartContainers"] == timestamps.unix_stamp(10)
 
     def test_foreign_conditions_stay(self):
         known = {"conditions": [{"type": "PodScheduled", "status": "True"}]}

@@ -13,12 +13,13 @@ from hypothesis import strategies as st
 from moorings_core.client.resources import LEASES, NODES, PODS
 from moorings_core.kubernetes.controllers.nodelifecycle import NodeLifecycleController
 from moorings_core.kubernetes.simulated_nodes.addresses import NoAddress, NodeAddresses, free_ranges
-from moorings_core.kubernetes.simulated_nodes.clock import stamp, unix_time
+from moorings_core.kubernetes.simulated_nodes.clock import unix_time
 from moorings_core.kubernetes.simulated_nodes.leases import NAMESPACE, period_of
 from moorings_core.kubernetes.simulated_nodes.outages import reach
 from moorings_core.kubernetes.simulated_nodes.pod_status import is_true
 from moorings_core.ports.cluster import Timing
 from moorings_core.ports.simulation import CUT_OFF, SIMULATED, Outage
+from moorings_core.ports.timestamps import unix_stamp
 from moorings_testing import node, pod
 
 from .support import config, names, only, ready, seen, simulating
@@ -109,7 +110,7 @@ async def test_an_outage_of_the_file_ends_by_itself(api):
 
 def test_an_outage_takes_its_share_of_the_matching_nodes_and_others_each_time():
     outages = [Outage({"zone": "a"}, 0.2, after=60, duration=30, every=100)]
-    nodes = [{"metadata": {"name": f"n{i}", "labels": {"zone": "ab"[i % 2]}, "creationTimestamp": stamp(BORN)}} for i in range(1000)]
+    nodes = [{"metadata": {"name": f"n{i}", "labels": {"zone": "ab"[i % 2]}, "creationTimestamp": unix_stamp(BORN)}} for i in range(1000)]
     before, first, between, second = ({i for i, n in enumerate(nodes) if reach(n, outages, BORN + t).cut_off} for t in (59, 60, 90, 160))
     assert not before and not between and 70 < len(first) < 130 and first != second and not any(i % 2 for i in first)
     assert [reach(nodes[min(first)], outages, BORN + t).until - BORN for t in (0, 60, 90)] == [60, 90, 160]

@@ -8,10 +8,10 @@ import pytest
 
 from moorings_core.client.resources import NAMESPACES, PODS
 from moorings_core.kubernetes.simulated_nodes.addresses import NodeAddresses
-from moorings_core.kubernetes.simulated_nodes.clock import stamp
 from moorings_core.kubernetes.simulated_nodes.pod_rules import PodRules
 from moorings_core.kubernetes.simulated_nodes.pod_status import is_true, started
 from moorings_core.ports.simulation import PodRule, Span
+from moorings_core.ports.timestamps import unix_stamp
 from moorings_testing import pod
 
 from .support import in_phase, names, only, ready, seen, simulating
@@ -21,7 +21,7 @@ NOW = 1_800_000_000.0
 
 def running(uid="u", **spec):
     made = pod(node="sim-1", metadata={"uid": uid}, **spec)
-    return made | {"status": started(made, stamp(NOW), ["240.0.0.1"], ["240.0.0.2"])}
+    return made | {"status": started(made, unix_stamp(NOW), ["240.0.0.1"], ["240.0.0.2"])}
 
 
 def rules(**rule):

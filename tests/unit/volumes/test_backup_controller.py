@@ -11,9 +11,9 @@ from moorings_core.client import resources as kinds
 from moorings_core.kubernetes.api.apiextensions import group_snapshot_crds, snapshot_crds
 from moorings_core.kubernetes.api.local_client import LocalClient
 from moorings_core.kubernetes.api.requests.context import User
-from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.manager import Manager
 from moorings_core.kubernetes.controllers.volumes.pv_controller_base import PersistentVolumeController
+from moorings_core.ports import timestamps
 from moorings_core.ports.errors import Forbidden
 from moorings_core.ports.objects import annotations_of, name_of
 from moorings_core.volumes import pod_pauses

@@ -15,7 +15,7 @@ from moorings_core.client.resources import (
     VOLUME_SNAPSHOTS,
 )
 from moorings_core.kubernetes.api.apiextensions import snapshot_crds
-from moorings_core.kubernetes.controllers import timestamps
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import annotation_of
 from moorings_core.swaps.storage import forgetting
 from moorings_core.volumes import volume_moves as marks

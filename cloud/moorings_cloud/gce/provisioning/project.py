@@ -14,7 +14,7 @@ from moorings_cloud.gce.api import Api, load_credentials
 from moorings_cloud.gce.api_errors import ApiDisabled
 from moorings_cloud.gce.paths import Json, last
 from moorings_core.base.backoff import Backoff
-from moorings_core.base.polling import Attempts
+from moorings_core.base.polling import until
 
 T = TypeVar("T")
 COMPUTE = "compute"
@@ -28,10 +28,7 @@ POLL = Backoff(0.1, 5.0)
 
 def poll(read: Callable[[], T | None], seconds: float, what: str) -> T:
     """Read until there is something, and return it. Raises CloudError when the time is over."""
-    for _ in Attempts(seconds, POLL):
-        if (value := read()) is not None:
-            return value
-    raise CloudError(f"waited {seconds:.0f} s until {what}: run the command again")
+    return until(read, seconds, POLL, lambda: CloudError(f"waited {seconds:.0f} s until {what}: run the command again"))
 
 
 @contextmanager

@@ -1,8 +1,7 @@
 """Fencing: CSI drivers that can take a volume from a node that does not answer, and the nodes that count as lost. Pure."""
 
+from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.objects import Object, annotations_of
-
-from .conditions import is_ready
 
 FENCES = "storage.moorings.dev/fences"
 """Annotation of a CSIDriver, "true": once ControllerUnpublishVolume has succeeded, the node can't write, even if it still runs"""

@@ -1,8 +1,7 @@
 """Conditions of a Node."""
 
+from moorings_core.ports.conditions import is_ready as is_ready
 from moorings_core.ports.objects import Object
-
-from .conditions import is_ready as is_ready
 
 
 def takes_pods(node: Object) -> bool:

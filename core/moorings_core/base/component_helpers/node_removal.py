@@ -8,11 +8,11 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from moorings_core.base.scheme.selectors import from_label_selector
+from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.losses import Loss, LossKind, NodeNeed, ObjectName, Waiver, enumeration
 from moorings_core.ports.objects import Key, Object, annotation_of, annotations_of, is_deleting, key_of, labels_of, name_of, status_of
 
 from . import pod_references
-from .conditions import is_ready
 from .csi_names import SNAPSHOT_TOPOLOGY
 from .idle_workloads import idle_pods
 from .job_evictions import evicted_jobs, is_fatal

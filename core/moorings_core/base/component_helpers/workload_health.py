@@ -13,10 +13,10 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import NamedTuple
 
+from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.losses import ObjectName
 from moorings_core.ports.objects import Object, condition_of, is_deleting, key_of, labels_of, owner_references_of, status_of, uid_of
 
-from .conditions import is_ready
 from .container_restarts import MAX_PROBE_SECONDS, Restart, probes_of, restarts_of, seconds_to_fail
 
 READY_PODS = "has {healthy} of {wanted} pods Ready"

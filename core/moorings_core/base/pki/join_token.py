@@ -17,6 +17,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.types import CertificatePublicKeyTypes
 
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object
 
 GROUP = "system:bootstrappers:moorings:join"
@@ -57,7 +58,7 @@ class JoinToken(NamedTuple):
 
     def as_secret(self, expiration: datetime, node: str) -> Object:
         """Return the Secret that makes it valid; node: the only one that may use it, "" for any new one."""
-        data = {"token-id": self.id, "token-secret": self.secret, "expiration": f"{expiration:%Y-%m-%dT%H:%M:%SZ}"}
+        data = {"token-id": self.id, "token-secret": self.secret, "expiration": timestamps.stamp(expiration)}
         data |= {"usage-bootstrap-authentication": "true", "auth-extra-groups": GROUP}
         metadata = {"name": PREFIX + self.id, "namespace": NAMESPACE, "labels": {LABEL: ""}, "annotations": {NODE: node} if node else {}}
         return {"metadata": metadata, "type": TYPE, "data": {name: encoded(value) for name, value in data.items()}}

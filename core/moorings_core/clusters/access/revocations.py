@@ -1,15 +1,15 @@
 """The accounts of revoked grants, noted on the cluster's ConfigMap. Nodes keep a copy, so that a restore does not bring them back."""
 
 from collections.abc import Iterable
-from contextlib import suppress
 
 from moorings_core.base.limits import MAX_REVOKED_GRANTS
 from moorings_core.base.terminal.progress import say
+from moorings_core.client.editing import edit
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import Conflict, Forbidden, NotFound
-from moorings_core.ports.objects import Object, annotation_of, resource_version_of
+from moorings_core.ports.errors import Forbidden, NotFound
+from moorings_core.ports.objects import Object, annotation_of
 
 REVOKED = "moorings.dev/revoked-grants"
 
@@ -28,13 +28,10 @@ def annotation_with(config_map: Object, accounts: Iterable[str]) -> str:
 async def note_revocation(client: Client, accounts: Iterable[str]) -> None:
     """Add accounts to the annotation. A user who may not do that can revoke all the same. Raises ApiError."""
     names = list(accounts)
+    if not names:
+        return
     try:
-        while names:
-            config_map = await client.get(CONFIG_MAPS, NAME, NAMESPACE)
-            metadata = {"resourceVersion": resource_version_of(config_map), "annotations": {REVOKED: annotation_with(config_map, names)}}
-            with suppress(Conflict):
-                await client.patch(CONFIG_MAPS, NAME, NAMESPACE, {"metadata": metadata})
-                return
+        await edit(client, CONFIG_MAPS, NAME, NAMESPACE, lambda old: {"metadata": {"annotations": {REVOKED: annotation_with(old, names)}}})
     except NotFound:  # an API without a cluster file has no backups to restore
         return
     except Forbidden as error:

@@ -12,6 +12,7 @@ from collections.abc import Awaitable, Callable, Collection
 from contextlib import suppress
 
 from moorings_core.base.polling import Attempts
+from moorings_core.client.editing import edit
 from moorings_core.client.health import SKIP_ADVICE, Unhealthy
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.clusters.restarts.messages import CHECK, RESTART, Check, Report, Restart, check_of, encode, restart_of
@@ -19,8 +20,7 @@ from moorings_core.clusters.restarts.settings import OF_AGENTS, OF_SERVERS, sett
 from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.config.passwords import extract_passwords
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import ApiError, Conflict, MooringsError
-from moorings_core.ports.objects import resource_version_of
+from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.stored_file import annotate
 from moorings_core.swaps.swapping import Say
@@ -125,12 +125,8 @@ class RollingRestart:
 
     async def _exchange(self, old: Restart | None, new: Restart | None) -> bool:
         """Replace the request, unless another command has been faster."""
-        while restart_of(config_map := await self._client.get(CONFIG_MAPS, NAME, NAMESPACE)) == old:
-            metadata = {"resourceVersion": resource_version_of(config_map), "annotations": {RESTART: new and encode(new)}}
-            with suppress(Conflict):
-                await self._client.patch(CONFIG_MAPS, NAME, NAMESPACE, {"metadata": metadata})
-                return True
-        return False
+        patch = {"metadata": {"annotations": {RESTART: new and encode(new)}}}
+        return await edit(self._client, CONFIG_MAPS, NAME, NAMESPACE, lambda stored: patch if restart_of(stored) == old else None)
 
     async def _wait(self, probe: Callable[[], Awaitable[str]], advice: str) -> None:
         """Poll until the probe finds nothing missing. The server that answers it may be the one that restarts."""

@@ -13,7 +13,7 @@ from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import KubeconfigError
 from moorings_core.client.resources import LEASES, NODES
 from moorings_core.kubernetes.api.identity_lease import NAMESPACE, status_of
-from moorings_core.ports import objects
+from moorings_core.ports import objects, timestamps
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, MooringsError
 
@@ -63,6 +63,6 @@ async def node_problem(name: str, restart: Restart, client: Client) -> str:
     if datetime.fromisoformat(lease["spec"]["renewTime"]) < restart.end:
         return "the new agent has not renewed the node's Lease"
     for condition in objects.status_of(await client.get(NODES, name)).get("conditions") or ():
-        if condition["type"] == "Ready" and (condition.get("lastHeartbeatTime") or "") >= f"{restart.begin:%Y-%m-%dT%H:%M:%SZ}":
+        if condition["type"] == "Ready" and (condition.get("lastHeartbeatTime") or "") >= timestamps.stamp(restart.begin):
             return "" if condition["status"] == "True" else str(condition.get("message") or "the node is not Ready")
     return "the new agent has not reported the node's status"

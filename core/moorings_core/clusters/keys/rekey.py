@@ -11,6 +11,7 @@ import orjson
 
 from moorings_core.base.pki.authority import hosts_of
 from moorings_core.base.pki.encryption_keys import Keyring
+from moorings_core.base.polling import until_async
 from moorings_core.config import installation, load_file
 from moorings_core.kubernetes.api.identity_lease import address_of, identity_of, is_live, status_of
 from moorings_core.kubernetes.store import active_store
@@ -72,12 +73,9 @@ async def _live_leases(store: EncryptedStore) -> list[Object]:
 
 async def await_reencryption(data: Path, choice: ActiveStore, key: str, seconds: float) -> None:
     """Return when every encrypted object has this key. Raises RekeyTimeout."""
-    try:
-        async with asyncio.timeout(seconds), existing_store(data, choice) as store:
-            while not await _is_reencrypted(store, key):
-                await asyncio.sleep(POLL_SECONDS)
-    except TimeoutError:
-        raise RekeyTimeout(f"the server has not re-encrypted everything after {seconds:g}s: keep the older keys, and see its log") from None
+    late = RekeyTimeout(f"the server has not re-encrypted everything after {seconds:g}s: keep the older keys, and see its log")
+    async with existing_store(data, choice) as store:
+        await until_async(lambda: _is_reencrypted(store, key), seconds, POLL_SECONDS, lambda: late)
 
 
 async def _is_reencrypted(store: EncryptedStore, key: str) -> bool:

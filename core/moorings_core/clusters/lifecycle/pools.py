@@ -10,9 +10,9 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field
 
-from moorings_core.base.component_helpers.conditions import is_ready
 from moorings_core.base.component_helpers.node_removal import Placement
 from moorings_core.config.machines_section import MOST_MACHINES
+from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.machines import POOL_LABEL, SPOT_LABEL, PoolConfig
 from moorings_core.ports.provisioning import Machine, MachineState
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.base.component_helpers.node_removal import Placement
-from moorings_core.base.polling import Attempts
+from moorings_core.base.polling import until_async
 from moorings_core.base.terminal.plan_review import Review
 from moorings_core.base.terminal.plans import Method, Plan, PlanStep, counted
 from moorings_core.base.terminal.progress import say, step
@@ -174,10 +174,8 @@ class _Reboots:
         if not has_own_etcd(self._session.config):
             return
         etcd = Members(self._session.config, self._session.uid)
-        async for _ in Attempts(self._options.timeout, host_reboot.POLL_SECONDS):
-            if await etcd.has_quorum([server]):
-                return
-        raise StepFailed(f"{outcome}: etcd on {server.name} does not serve; see `journalctl -u moorings-etcd` there")
+        late = StepFailed(f"{outcome}: etcd on {server.name} does not serve; see `journalctl -u moorings-etcd` there")
+        await until_async(lambda: etcd.has_quorum([server]), self._options.timeout, host_reboot.POLL_SECONDS, lambda: late)
 
     async def _reboot(self, host: Host) -> Host:
         try:

@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config.cluster_map import NAMESPACE
-from moorings_core.kubernetes.controllers import timestamps
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import annotation_of

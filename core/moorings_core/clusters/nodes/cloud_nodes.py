@@ -16,6 +16,7 @@ from moorings_core.base.component_helpers.node_conditions import takes_pods
 from moorings_core.base.component_helpers.node_removal import Placement
 from moorings_core.base.pki.authority import Authority
 from moorings_core.base.pki.node_credentials import NodeCredentials
+from moorings_core.base.polling import until_async
 from moorings_core.base.terminal.plan_review import Review
 from moorings_core.base.terminal.plans import Plan
 from moorings_core.base.terminal.progress import say, step
@@ -162,12 +163,12 @@ async def _node(client: HttpClient, name: str) -> Object | None:
 
 
 async def _ready(client: HttpClient, name: str, timeout: float) -> None:
-    try:
-        async with asyncio.timeout(timeout):
-            while (node := await _node(client, name)) is None or not takes_pods(node):
-                await asyncio.sleep(POLL_SECONDS)
-    except TimeoutError:
-        raise CloudNodeError(
-            f"{name} is not Ready after {timeout:g}s. Its machine keeps running: check its console (`virsh console {name}`) and its "
-            f"agent (`journalctl -u moorings-agent` there), or remove it (`moorings node remove --cloud {name}`)"
-        ) from None
+    async def is_ready() -> bool:
+        node = await _node(client, name)
+        return node is not None and takes_pods(node)
+
+    late = CloudNodeError(
+        f"{name} is not Ready after {timeout:g}s. Its machine keeps running: check its console (`virsh console {name}`) and its "
+        f"agent (`journalctl -u moorings-agent` there), or remove it (`moorings node remove --cloud {name}`)"
+    )
+    await until_async(is_ready, timeout, POLL_SECONDS, lambda: late)

@@ -10,9 +10,9 @@ from datetime import UTC, datetime
 
 from moorings_core.base.terminal.progress import say
 from moorings_core.clusters.lifecycle.errors import Refused
-from moorings_core.kubernetes.controllers.timestamps import stamp
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, reason_of
+from moorings_core.ports.timestamps import stamp
 from moorings_core.volumes.cluster_backups import BackupRecord, edit_record, read_record
 
 HEARTBEAT_SECONDS = 5.0

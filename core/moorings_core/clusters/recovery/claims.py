@@ -14,9 +14,9 @@ from moorings_core.base.component_helpers.storage_class import MADE_WITH, class_
 from moorings_core.base.component_helpers.volume_marks import AWAITS_DATA
 from moorings_core.base.component_helpers.volume_matching import size
 from moorings_core.client.resources import CONFIG_MAPS, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES
-from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.pods import is_finished, node_of
 from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import PROVISIONED_BY
+from moorings_core.ports import timestamps
 from moorings_core.ports.losses import ObjectName
 from moorings_core.ports.objects import Key, Object, annotations_of, is_deleting, key_of, name_of, uid_of
 from moorings_core.volumes.commands.restores import size_for

@@ -16,9 +16,9 @@ from moorings_core.clusters.access.revocations import revoked_accounts
 from moorings_core.config import cluster_map, installation
 from moorings_core.config.passwords import extract_passwords
 from moorings_core.config.storage_choice import Drivers, kept_drivers
-from moorings_core.kubernetes.controllers.timestamps import stamp
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object
+from moorings_core.ports.timestamps import stamp
 
 FILE = installation.LAST_KNOWN
 """In the agent's directory"""

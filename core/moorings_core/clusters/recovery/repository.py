@@ -14,8 +14,8 @@ from urllib.parse import quote, unquote
 
 from moorings_core.base import release
 from moorings_core.kernel.anonymous_files import anonymous_file
-from moorings_core.kubernetes.controllers.timestamps import stamp
 from moorings_core.ports.objects import Object
+from moorings_core.ports.timestamps import stamp
 from moorings_core.volumes.copier.backups import catalog
 from moorings_core.volumes.copier.backups.inventory import Inventory
 from moorings_core.volumes.copier.backups.job import JobFailed, Repository

@@ -31,10 +31,10 @@ from moorings_core.clusters.lifecycle.server_data import ASIDE
 from moorings_core.clusters.lifecycle.server_set import ServerSet
 from moorings_core.clusters.lifecycle.session import Options, Session, open_session
 from moorings_core.clusters.lifecycle.verification import verify
-from moorings_core.kubernetes.controllers.timestamps import stamp
 from moorings_core.kubernetes.store.backup import BadBackup
 from moorings_core.ports.losses import Loss, LossKind, Waiver, enumeration
 from moorings_core.ports.objects import name_of
+from moorings_core.ports.timestamps import stamp
 from moorings_core.volumes.commands.repositories import Address
 
 from . import journal, original

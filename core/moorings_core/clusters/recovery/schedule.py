@@ -10,9 +10,9 @@ from moorings_core.base import programs
 from moorings_core.base.log import get_logger
 from moorings_core.kernel import parent_death_signal
 from moorings_core.kernel.anonymous_files import anonymous_file
-from moorings_core.kubernetes.controllers.timestamps import stamp
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterBackupsConfig
+from moorings_core.ports.timestamps import stamp
 from moorings_core.volumes.cluster_backups import edit_record, next_time, read_record
 
 from .journal import read_journal

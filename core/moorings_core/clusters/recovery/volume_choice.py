@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from moorings_core.base.component_helpers.claim_records import VolumeState
-from moorings_core.kubernetes.controllers import timestamps
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Key, Object, name_of
 from moorings_core.volumes.volume_backups import BackupEntry
 

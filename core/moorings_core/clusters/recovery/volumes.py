@@ -10,9 +10,9 @@ from moorings_core.client.resources import CONFIG_MAPS, CSI_NODES, PERSISTENT_VO
 from moorings_core.clusters.lifecycle.hosts import Host
 from moorings_core.clusters.lifecycle.parallel import for_all
 from moorings_core.clusters.lifecycle.session import Session
-from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.volumes.attachdetach import attachment_of
 from moorings_core.kubernetes.csi_sidecars.attached_volume_finalizers import finalizer_of
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists
 from moorings_core.ports.losses import Waiver

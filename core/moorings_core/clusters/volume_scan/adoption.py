@@ -5,7 +5,6 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime
 from functools import cached_property
 
 from moorings_core.base.component_helpers import csi_secrets
@@ -14,6 +13,7 @@ from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.kubernetes.csi_sidecars.create_volume import node_affinity
 from moorings_core.kubernetes.csi_sidecars.quantities import quantity
 from moorings_core.kubernetes.csi_sidecars.reclaimer import PROVISIONED_BY
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Key, Object, name_of
 
 
@@ -56,7 +56,7 @@ class FoundVolume:
             "class": self.record.storage_class,
             "cluster": self.record.cluster,
             "state": self.state,
-            "created": datetime.fromtimestamp(int(created), UTC).strftime("%Y-%m-%dT%H:%M:%SZ") if created else "",
+            "created": timestamps.unix_stamp(int(created)) if created else "",
             "attachedTo": list(self.entry.status.published_node_ids),
             "persistentVolume": self._manifest(),
         }

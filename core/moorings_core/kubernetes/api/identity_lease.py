@@ -10,13 +10,14 @@ import socket
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from datetime import UTC, datetime
+from datetime import datetime
 from pathlib import Path
 from typing import Any
 
 from moorings_core.base import release
 from moorings_core.base.log import get_logger
 from moorings_core.client.resources import API_SERVER_LEASES, LEASES
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, NotFound, reason_of
 from moorings_core.ports.objects import Object, annotation_of, resource_version_of
@@ -90,7 +91,7 @@ class IdentityLease:
     async def renew(self, period: float) -> None:
         """Renew or create it. period: seconds until the next time. Raises ApiError."""
         self._changed.clear()
-        now = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+        now = timestamps.micro_stamp(time.time())
         # Servers of 0.5.0 ignore a status whose renewTime is not that of the Lease.
         marks = {ADDRESS: self.address, STATUS: json.dumps(self._status | {"period": period, "renewTime": now})}
         try:

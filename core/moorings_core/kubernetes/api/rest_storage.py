@@ -12,12 +12,12 @@ from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import BadRequest
 from moorings_core.ports.objects import Key, Object, Resource
 from moorings_core.ports.store import Store
+from moorings_core.ports.timestamps import now
 
 from .admission import Admission, Attributes
 from .allocation.service_transaction import ServiceAllocator
 from .cache.collection import Stored
 from .cache.watch_cache import WatchCache
-from .encoding.codec import now
 from .reading.reads import Reader
 from .reading.version_conversion import Converter
 from .requests import status_errors

@@ -4,11 +4,11 @@ import base64
 from datetime import datetime
 
 from moorings_core.client.resources import CERTIFICATE_SIGNING_REQUESTS
+from moorings_core.ports import conditions, timestamps
 from moorings_core.ports.client import Update
 from moorings_core.ports.errors import Conflict, NotFound
 from moorings_core.ports.objects import Object, status_of
 
-from . import conditions, timestamps
 from .framework import Intent
 
 

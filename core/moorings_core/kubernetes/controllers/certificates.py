@@ -15,11 +15,11 @@ from cryptography.x509.oid import NameOID
 
 from moorings_core.base.pki.csr_signing import BadSigningRequest, SignRequest
 from moorings_core.client.resources import CERTIFICATE_SIGNING_REQUESTS
+from moorings_core.ports import conditions, timestamps
 from moorings_core.ports.client import Delete, Update
 from moorings_core.ports.errors import Conflict, NotFound
 from moorings_core.ports.objects import Object, status_of
 
-from . import conditions, timestamps
 from .controller_ref import own_key
 from .framework import Intent, Result, View, Watch, WorkKey
 

@@ -11,11 +11,12 @@ from typing import NamedTuple
 import orjson
 
 from moorings_core.client.resources import CONTROLLER_REVISIONS
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Create, Update
 from moorings_core.ports.errors import AlreadyExists, NotFound
 from moorings_core.ports.objects import Object, Resource, name_of, namespace_of
 
-from . import timestamps, writes
+from . import writes
 from .controller_ref import ClaimedObjects, is_controlled_by, reference_to
 from .deployment_revisions import template_hash
 from .framework import Intent, LiveRead, Result, View

@@ -10,11 +10,12 @@ from typing import NamedTuple
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from moorings_core.client.resources import CRON_JOBS, JOBS
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists, NotFound
 from moorings_core.ports.objects import Object, annotations_of, is_deleting, key_of, name_of, uid_of
 
-from . import timestamps, writes
+from . import writes
 from .controller_ref import by_controller, controller_of, dependents_key, own_key, reference_to
 from .cron_schedule import Schedule
 from .framework import Answer, Intent, LiveRead, PendingEvent, Result, View, Watch, WorkKey

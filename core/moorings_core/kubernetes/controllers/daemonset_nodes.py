@@ -8,9 +8,10 @@ from itertools import chain
 
 from moorings_core.base.backoff import Backoff
 from moorings_core.client.resources import NODES
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, annotations_of, is_deleting, name_of, spec_of
 
-from . import daemonset_pods, deployment_rolling, pods, timestamps
+from . import daemonset_pods, deployment_rolling, pods
 from .framework import View
 from .framework.ledgers import ChangeLog, Follower
 from .owned_pods import OwnedPods

@@ -8,9 +8,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import datetime
 
+from moorings_core.ports import conditions, timestamps
 from moorings_core.ports.objects import Object, condition_of, name_of
 
-from . import conditions, deployment_revisions, deployment_rolling, timestamps
+from . import deployment_revisions, deployment_rolling
 from .deployment_rolling import ReplicaSets
 
 NEVER = 2**31 - 1  # progressDeadlineSeconds that means no deadline

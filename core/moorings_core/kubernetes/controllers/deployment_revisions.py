@@ -11,11 +11,12 @@ from collections.abc import Mapping, Sequence
 import orjson
 
 from moorings_core.client.resources import DEPLOYMENTS, REPLICA_SETS
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Patch, Update
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object, annotations_of
 
-from . import deployment_rolling, timestamps
+from . import deployment_rolling
 from .controller_ref import reference_to
 from .deployment_rolling import ReplicaSets, SizedReplicaSet
 from .framework import Intent

@@ -11,9 +11,8 @@ import math
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, annotations_of
-
-from . import timestamps
 
 DESIRED = "deployment.kubernetes.io/desired-replicas"
 MAXIMUM = "deployment.kubernetes.io/max-replicas"

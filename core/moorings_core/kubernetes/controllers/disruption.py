@@ -7,9 +7,10 @@ from datetime import datetime
 from moorings_core.base.scheme.kinds import Scheme
 from moorings_core.base.scheme.selectors import LabelSelector, from_label_selector
 from moorings_core.client.resources import POD_DISRUPTION_BUDGETS, PODS
+from moorings_core.ports import conditions, timestamps
 from moorings_core.ports.objects import Key, Object, Resource, condition_of, is_deleting, key_of, labels_of, namespace_of, status_of
 
-from . import conditions, pods, selected_pods, timestamps, writes
+from . import pods, selected_pods, writes
 from .budget_custom_owners import UnknownScale, live_replicas, no_controller
 from .budget_owners import SCALED, OwnerScales, scale_facts
 from .budget_pods import BudgetPods, is_healthy
@@ -152,8 +153,7 @@ def _failed(budget: Object, why: str, now: datetime) -> Object:
 def _conditions(old: Object, word: str, reason: str, message: str, generation: int, now: datetime) -> list[Object]:
     given = list(old.get("conditions") or ())
     before = conditions.pick(given, ALLOWED)
-    moment = before["lastTransitionTime"] if before is not None and before["status"] == word else timestamps.stamp(now)
-    new = {"type": ALLOWED, "status": word, "reason": reason, "message": message, "lastTransitionTime": moment}
+    new = conditions.dated({"type": ALLOWED, "status": word, "reason": reason, "message": message}, before, timestamps.stamp(now))
     if generation:
         new["observedGeneration"] = generation
     return [*conditions.without(given, ALLOWED), new]

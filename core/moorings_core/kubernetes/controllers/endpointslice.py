@@ -5,12 +5,13 @@ from datetime import datetime
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, PODS, SERVICES
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Create, Update
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object, is_deleting, key_of, labels_of, name_of, namespace_of
 
 from . import endpoints_model as model
-from . import timestamps, topology_hints, writes
+from . import topology_hints, writes
 from .backing_pods import zone_of
 from .controller_ref import own_key, reference_to
 from .endpointslice_ledger import SLICE_WEIGHT, Group, SliceLedger

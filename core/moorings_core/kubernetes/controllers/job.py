@@ -9,11 +9,12 @@ from datetime import datetime
 from itertools import islice, takewhile
 
 from moorings_core.client.resources import JOBS, PODS
+from moorings_core.ports import conditions, timestamps
 from moorings_core.ports.client import Create, Delete
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object, condition_of, finalizers_of, is_deleting, name_of, namespace_of, owner_references_of, uid_of
 
-from . import conditions, job_policies, pods, timestamps, writes
+from . import job_policies, pods, writes
 from .controller_ref import ControllerRefManager, by_controller, dependents_key, own_key, selector_of
 from .framework import Intent, LiveRead, PendingEvent, Result, View, Watch, WorkKey
 from .job_backoff import MAX_DOUBLINGS, delay

@@ -9,9 +9,10 @@ from typing import Any
 from sortedcontainers import SortedList
 
 from moorings_core.base.backoff import Backoff
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, uid_of
 
-from . import job_policies, timestamps
+from . import job_policies
 from .intervals import Intervals
 
 BACKOFF_FIRST = 10.0

@@ -10,11 +10,11 @@ from datetime import datetime, timedelta
 
 from moorings_core.base.component_helpers.pod_references import secrets
 from moorings_core.client.resources import CONFIG_MAPS, PODS, SECRETS, SERVICE_ACCOUNTS
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Delete, Patch
 from moorings_core.ports.errors import Conflict, NotFound
 from moorings_core.ports.objects import Object, annotations_of, is_deleting, labels_of, name_of, namespace_of, uid_of
 
-from . import timestamps
 from .framework import Intent, Result, View, Watch, WorkKey
 from .token_secrets import NAME, TYPE, UID
 

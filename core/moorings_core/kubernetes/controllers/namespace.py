@@ -10,11 +10,12 @@ from datetime import datetime
 from itertools import islice
 
 from moorings_core.client.resources import EVENTS, NAMESPACES, PODS
+from moorings_core.ports import conditions, timestamps
 from moorings_core.ports.client import ObjectList, Update
 from moorings_core.ports.errors import MethodNotAllowed, NotFound
 from moorings_core.ports.objects import Object, Resource, finalizers_of, is_deleting, name_of, namespace_of
 
-from . import conditions, timestamps, writes
+from . import writes
 from .controller_ref import own_key
 from .framework import Intent, LiveRead, Result, View, Watch, WorkKey, summarize
 
@@ -129,8 +130,7 @@ def _status(namespace: Object, left: Content, errors: Sequence[str], now: dateti
         reason, message = bad.get(kind, fine)
         new: Object = {"type": kind, "status": "True" if kind in bad else "False", "reason": reason, "message": message}
         old = conditions.pick(updated, kind) or {}
-        same = old.get("status") == new["status"]
-        new["lastTransitionTime"] = old["lastTransitionTime"] if same else timestamps.stamp(now)
+        new = conditions.dated(new, old, timestamps.stamp(now))
         updated = [new if c["type"] == kind else c for c in updated] if old else [*updated, new]
     return {**status, "phase": "Terminating", "conditions": updated}
 

@@ -11,13 +11,13 @@ from moorings_core.base.pki import join_request, join_token
 from moorings_core.base.pki.csr_signing import SignRequest
 from moorings_core.base.pki.join_request import Address, JoinRequest
 from moorings_core.client.resources import CERTIFICATE_SIGNING_REQUESTS, ENDPOINT_SLICES, NODES, SECRETS
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Delete, Update
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import Conflict, NotFound
 from moorings_core.ports.objects import Object, annotations_of, labels_of, name_of, resource_version_of, status_of
 from moorings_core.ports.ranges import ClusterRanges, is_within
 
-from . import timestamps
 from .certificate_decisions import grant, is_over, refuse
 from .framework import Intent, LiveRead, Result, View, Watch, WorkKey
 from .recorded_ranges import record_in, watch_record

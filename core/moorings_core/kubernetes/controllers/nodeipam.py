@@ -14,6 +14,7 @@ from itertools import chain, islice
 
 from moorings_core.base.scheme.selectors import parse_labels
 from moorings_core.client.resources import NODES
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Patch
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.errors import NotFound
@@ -21,7 +22,6 @@ from moorings_core.ports.objects import Key, Object, is_deleting, labels_of, nam
 from moorings_core.ports.ranges import STANDBY_RANGES, ClusterRanges, routed_ranges, standby_ranges, versions_of
 from moorings_core.ports.simulation import REAL_NODES
 
-from . import timestamps
 from .framework import Intent, PendingEvent, Result, View, Watch, WorkKey
 from .framework.ledgers import ChangeLog, Follower, Ledgers
 from .intervals import Intervals

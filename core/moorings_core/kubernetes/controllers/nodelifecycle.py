@@ -12,13 +12,14 @@ from dataclasses import replace
 from datetime import datetime
 
 from moorings_core.client.resources import LEASES, NODES, PODS
+from moorings_core.ports import conditions, timestamps
 from moorings_core.ports.client import Update
 from moorings_core.ports.cluster import Timing
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object, condition_of, labels_of, name_of
 from moorings_core.ports.simulation import is_simulated
 
-from . import conditions, pods, timestamps, writes
+from . import pods, writes
 from .controller_ref import own_key
 from .framework import Intent, PendingEvent, Result, View, Watch, WorkKey
 from .node_heartbeats import Heartbeats

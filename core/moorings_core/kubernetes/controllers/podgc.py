@@ -13,11 +13,12 @@ from typing import Any
 from sortedcontainers import SortedDict
 
 from moorings_core.client.resources import NODES, PODS
+from moorings_core.ports import conditions, timestamps
 from moorings_core.ports.cluster import Timing
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object, is_deleting, key_of, name_of
 
-from . import conditions, pods, timestamps, writes
+from . import pods, writes
 from .framework import Intent, LiveRead, Result, View, Watch, WorkKey
 from .nodelifecycle import by_node
 from .tainteviction import disrupt

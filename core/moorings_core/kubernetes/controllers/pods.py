@@ -7,10 +7,10 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from datetime import datetime
 
-from moorings_core.base.component_helpers.conditions import is_ready as is_ready
+from moorings_core.ports import timestamps
+from moorings_core.ports.conditions import is_ready as is_ready
 from moorings_core.ports.objects import Object, annotations_of, condition_of, is_deleting, namespace_of
 
-from . import timestamps
 from .controller_ref import reference_to
 
 DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"

@@ -7,10 +7,11 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
+from moorings_core.ports import conditions, timestamps
 from moorings_core.ports.client import ObjectList
 from moorings_core.ports.objects import Object, finalizers_of, is_deleting, key_of, name_of, namespace_of, status_of
 
-from . import conditions, pods, timestamps, writes
+from . import pods, writes
 from .controller_ref import own_key
 from .framework import Intent, LiveRead, Result, View, Watch, WorkKey
 

@@ -11,9 +11,10 @@ from typing import Any
 from sortedcontainers import SortedList
 
 from moorings_core.base.scheme.selectors import LabelSelector
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Key, Object, condition_of, is_deleting, key_of, labels_of
 
-from . import pods, timestamps
+from . import pods
 
 
 class ReplicaCounts:

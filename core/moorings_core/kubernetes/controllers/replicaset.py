@@ -8,10 +8,11 @@ from datetime import datetime
 from itertools import islice
 
 from moorings_core.client.resources import PODS, REPLICA_SETS, REPLICATION_CONTROLLERS
+from moorings_core.ports import conditions, timestamps
 from moorings_core.ports.client import Create
 from moorings_core.ports.objects import Key, Object, Resource, is_deleting, key_of, name_of, uid_of
 
-from . import conditions, pods, timestamps, writes
+from . import pods, writes
 from .controller_ref import ControllerRefManager, by_controller, controller_of, dependents_key, own_key, selector_of
 from .framework import Intent, PendingEvent, Result, View, Watch, WorkKey, summarize
 from .replica_counts import DeletionOrder, ReplicaCounts

@@ -8,12 +8,13 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime
 
 from moorings_core.client.resources import IP_ADDRESSES, SERVICE_CIDRS, SERVICES
+from moorings_core.ports import conditions, timestamps
 from moorings_core.ports.client import Create, Update
 from moorings_core.ports.errors import AlreadyExists, NotFound
 from moorings_core.ports.objects import Object, is_deleting, key_of, labels_of, name_of, status_of
 from moorings_core.ports.ranges import first_of_each_family
 
-from . import conditions, timestamps, writes
+from . import writes
 from .controller_ref import own_key
 from .framework import Intent, LiveRead, Result, View, Watch, WorkKey
 from .recorded_ranges import record_in, watch_record

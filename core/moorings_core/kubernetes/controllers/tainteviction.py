@@ -9,9 +9,10 @@ from datetime import datetime
 
 from moorings_core.base.component_helpers.tolerations import Tolerations
 from moorings_core.client.resources import NODES, PODS
+from moorings_core.ports import conditions, timestamps
 from moorings_core.ports.objects import Object, key_of, name_of
 
-from . import conditions, pods, timestamps, writes
+from . import pods, writes
 from .framework import Intent, PendingEvent, Result, View, Watch, WorkKey
 from .nodelifecycle import by_node
 

@@ -13,7 +13,6 @@ import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from typing import Protocol
 
-from moorings_core.base.component_helpers.conditions import is_ready
 from moorings_core.base.scheme.selectors import Requirement
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CSI_NODES, NODES
@@ -21,6 +20,7 @@ from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.kubernetes.kubelet.csi.csi_driver_lister import CsiDriverLister
 from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver, PluginWatcher
 from moorings_core.ports.client import Client
+from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.objects import Object, annotations_of, key_of, labels_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.ports.storage import SIDECARS

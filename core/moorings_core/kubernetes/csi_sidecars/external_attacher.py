@@ -6,8 +6,6 @@ well, leaves it attached and is retried. For a driver without ControllerPublishV
 Source: external-attacher, csi_handler.go; CSI ControllerPublishVolume and ControllerUnpublishVolume.
 """
 
-from datetime import UTC, datetime
-
 from moorings_core.base.component_helpers import csi_secrets
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
@@ -16,6 +14,7 @@ from moorings_core.kubernetes.kubelet.csi import secrets
 from moorings_core.kubernetes.kubelet.csi.capability import volume_capability
 from moorings_core.kubernetes.kubelet.csi.client import CsiError
 from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
 from moorings_core.ports.objects import Object, annotations_of, name_of
@@ -185,6 +184,6 @@ class Attacher:
         await self._client.patch(VOLUME_ATTACHMENTS, metadata["name"], "", {"metadata": secured})
 
     async def _report(self, attachment: Object, field: str, message: str, code: int | None = None) -> None:
-        now = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+        now = timestamps.now()
         status = {"attached": field == "detachError", field: {"message": message, "time": now, "errorCode": code}}
         await self._client.patch(VOLUME_ATTACHMENTS, name_of(attachment), "", {"status": status}, subresource="status")

@@ -13,7 +13,6 @@ Source: external-resizer and the kubelet's volume manager (KEP-1790), and its pl
 
 import asyncio
 from collections.abc import Sequence
-from datetime import UTC, datetime
 
 from moorings_core.base.component_helpers import csi_secrets
 from moorings_core.base.protos import csi_pb2 as csi
@@ -28,6 +27,7 @@ from moorings_core.kubernetes.kubelet.csi.client import CsiError
 from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
 from moorings_core.kubernetes.kubelet.csi.node_stage_publish import CsiMounter
 from moorings_core.kubernetes.kubelet.volumes import local_volumes
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict
 from moorings_core.ports.objects import Key, Object, key_of, name_of
@@ -233,7 +233,7 @@ def state_of(claim: Object) -> str:
 
 def condition(kind: str, message: str = "") -> Object:
     """Return a condition of a claim that holds from now on."""
-    now = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    now = timestamps.now()
     reported: Object = {"type": kind, "status": "True", "lastTransitionTime": now}
     return reported | ({"message": message} if message else {})
 

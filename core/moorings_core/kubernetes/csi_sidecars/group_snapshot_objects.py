@@ -2,10 +2,10 @@
 
 import hashlib
 from collections.abc import Mapping, Sequence
-from datetime import UTC, datetime
 from typing import Any
 
 from moorings_core.base.component_helpers import csi_secrets
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Key, Object, annotations_of, name_of, namespace_of, owner_references_of, spec_of, status_of, uid_of
 
 API = "groupsnapshot.storage.k8s.io/v1"
@@ -161,4 +161,4 @@ def _digest(group: Object, member: Object) -> str:
 
 def written_time(nanoseconds: int) -> str:
     """Return a moment, in nanoseconds since 1970, as the API writes it."""
-    return datetime.fromtimestamp(nanoseconds / 1e9, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    return timestamps.unix_stamp(nanoseconds / 1e9)

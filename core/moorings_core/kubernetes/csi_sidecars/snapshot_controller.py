@@ -12,7 +12,6 @@ import asyncio
 import json
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime
 from typing import Any, Protocol
 
 from moorings_core.base.component_helpers.csi_names import SNAPSHOT_TOPOLOGY
@@ -20,6 +19,7 @@ from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict
 from moorings_core.ports.objects import Key, Object, Resource, annotations_of, key_of, name_of, spec_of, status_of, uid_of
@@ -169,7 +169,7 @@ class SnapshotController:
     async def failed(self, asked: Object, reason: str, message: str) -> float:
         """Say in what asks why it comes to nothing; return when to look again."""
         if (status_of(asked).get("error") or {}).get("message") != message:
-            await self.patch(asked, {"status": {"readyToUse": False, "error": {"message": message, "time": now()}}}, "status")
+            await self.patch(asked, {"status": {"readyToUse": False, "error": {"message": message, "time": timestamps.now()}}}, "status")
             self._events.event(asked, "Warning", reason, message)
         return LOOK_AGAIN
 
@@ -183,7 +183,7 @@ class SnapshotController:
         """Say what does not work; into the status only once, as each change of it brings the content back here at once."""
         self._events.event(content, "Warning", reason, event or message)
         if (status_of(content).get("error") or {}).get("message") != message:
-            await self.update_content_status(content, {"readyToUse": False, "error": {"message": message, "time": now()}})
+            await self.update_content_status(content, {"readyToUse": False, "error": {"message": message, "time": timestamps.now()}})
 
     async def patch(self, asked: Object, patch: Object, subresource: str = "") -> Object:
         """Change part of what asks and return the whole."""
@@ -296,8 +296,3 @@ class SnapshotController:
 def topology_annotation(driver: Driver) -> dict[str, str]:
     """Return the annotation that says where the driver is that has taken a snapshot."""
     return {} if driver.is_central else {TOPOLOGY: json.dumps(dict(sorted(driver.topology.items())))}
-
-
-def now() -> str:
-    """Return the time as the API writes it."""
-    return datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -5,9 +5,9 @@ Source: the Service and EndpointSlice APIs.
 
 from collections.abc import Iterable, Sequence
 
-from moorings_core.base.component_helpers.conditions import is_ready
 from moorings_core.base.component_helpers.sidecars import sidecars
 from moorings_core.kernel.inbound_traffic import Connection
+from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.objects import Object, labels_of, name_of
 
 from .termination import LEAST_SECONDS

@@ -7,13 +7,12 @@ Source: upstream's pkg/probe/http; Go's net/url (escaping) and net/http (redirec
 import asyncio
 import os
 import re
-import ssl
 import string
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 from urllib.parse import SplitResult, quote, urljoin, urlsplit
 
-from moorings_core.client.transport import Connection, ConnectionBroken, Endpoint, Response
+from moorings_core.client.transport import Connection, ConnectionBroken, Endpoint, Response, any_certificate
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object
 
@@ -122,7 +121,7 @@ async def _exchange(url: str, host: str, given: Mapping[str, str]) -> Response:
     parts = urlsplit(url)
     name, port = parts.hostname or "", parts.port or PORTS[parts.scheme]
     try:
-        connection = await Connection.open(Endpoint(name, port, _any_certificate if parts.scheme == "https" else None))
+        connection = await Connection.open(Endpoint(name, port, any_certificate if parts.scheme == "https" else None))
     except (OSError, UnicodeError) as error:
         raise RequestError(f'Get "{url}": {refusal(name, port, error)}') from error
     sent = {"Host": host or parts.netloc, **{k: v for k, v in given.items() if k not in NOT_SENT}, "Connection": "close"}
@@ -148,9 +147,3 @@ async def _start_of_body(response: Response) -> bytes:
 def _target(parts: SplitResult) -> str:
     query = f"?{quote(parts.query, safe=IN_QUERY)}" if parts.query else ""
     return "/" + quote(parts.path.removeprefix("/"), safe=IN_PATH) + query
-
-
-def _any_certificate() -> ssl.SSLContext:
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # the machine's authorities would be read for nothing each time
-    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-    return context

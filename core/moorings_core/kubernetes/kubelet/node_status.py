@@ -6,7 +6,6 @@ The node is Ready when its runtime and its pod network are. Source: upstream's n
 from __future__ import annotations
 
 import asyncio
-import datetime
 import math
 import os
 import platform
@@ -17,16 +16,17 @@ from functools import cache
 from pathlib import Path
 
 from moorings_core.base import problems, release
-from moorings_core.base.component_helpers.conditions import is_ready
 from moorings_core.base.component_helpers.node_features import RESIZE_INITIAL, RESIZE_POD, RESTART_ALL
 from moorings_core.base.log import get_logger
 from moorings_core.base.values.names import is_native
 from moorings_core.base.values.quantity import to_int
 from moorings_core.client.events import EventRecorder, EventType
 from moorings_core.client.resources import LEASES, NODES
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
 from moorings_core.ports.cloud import PROVIDED_IP, UNINITIALIZED
 from moorings_core.ports.cluster import KubeletConfig, Timing
+from moorings_core.ports.conditions import dated, is_ready
 from moorings_core.ports.errors import AlreadyExists, ApiError, Forbidden, NotFound
 from moorings_core.ports.node import FOLLOWS_RANGES, FOLLOWS_SWAPS, MEASURES_VOLUMES, READS_PASSWORDS, RECLAIMED
 from moorings_core.ports.objects import Object, spec_of, status_of, uid_of
@@ -195,7 +195,7 @@ class NodeStatus:
             return
         name = self._facts.name
         owner = {"apiVersion": "v1", "kind": "Node", "name": name, "uid": uid_of(self._node)}
-        now = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+        now = timestamps.micro_stamp(time.time())
         spec = {"holderIdentity": name, "leaseDurationSeconds": int(self._timing.lease_duration), "renewTime": now}
         try:
             await self._client.patch(LEASES, name, LEASE_NAMESPACE, {"metadata": {"ownerReferences": [owner]}, "spec": spec})
@@ -299,10 +299,9 @@ class NodeStatus:
 
 
 def _condition(kind: str, value: bool, reason: str, text: str, known: Object | None) -> Object:
-    now = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    now = timestamps.now()
     status = "True" if value else "False"
-    changed = known["lastTransitionTime"] if known is not None and known["status"] == status else now
-    return {"type": kind, "status": status, "reason": reason, "message": text, "lastHeartbeatTime": now, "lastTransitionTime": changed}
+    return dated({"type": kind, "status": status, "reason": reason, "message": text, "lastHeartbeatTime": now}, known, now)
 
 
 def _says(known: Object, wanted: Object) -> bool:

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 
 from moorings_core.base.component_helpers.sidecars import is_sidecar
+from moorings_core.ports.conditions import dated
 from moorings_core.ports.objects import Object, status_of
 
 from . import resize_plan, restart_all_containers
@@ -105,6 +106,4 @@ def _closed(gate: str, status: str | None) -> str:
 
 def _since(condition: Object, known: Object | None, now: str) -> Object:
     """Add when the condition came to be as it is."""
-    same = known is not None and known["status"] == condition["status"]
-    changed = known.get("lastTransitionTime") if same and known else now
-    return {**condition, "lastProbeTime": None, "lastTransitionTime": changed or now}
+    return dated({**condition, "lastProbeTime": None}, known, now)

@@ -3,12 +3,12 @@
 Source: upstream's status generation: phase, conditions, container statuses.
 """
 
-import datetime
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from moorings_core.base.component_helpers.qos import qos_class
 from moorings_core.base.component_helpers.sidecars import is_sidecar
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, status_of
 
 from . import resize_plan, restart_all_containers
@@ -55,8 +55,8 @@ def pod_status(pod: Object, view: View) -> Object:
     status: Object = {
         "phase": phase,
         "qosClass": qos_class(pod),
-        "conditions": conditions(pod, view.observed, view.resizing, initial, regular, phase, timestamp(view.now)),
-        "startTime": old.get("startTime") or timestamp(view.now),
+        "conditions": conditions(pod, view.observed, view.resizing, initial, regular, phase, timestamps.unix_stamp(view.now)),
+        "startTime": old.get("startTime") or timestamps.unix_stamp(view.now),
         "containerStatuses": regular,
     }
     status |= resize_plan.pod_resource_status(pod, view.resizing)
@@ -82,13 +82,8 @@ def pod_status(pod: Object, view: View) -> Object:
     if view.verdict and view.terminated:
         status["reason"], status["message"] = view.verdict
         if view.is_disrupted:
-            status["conditions"] = with_disruption(pod, status["conditions"], view.verdict[1], timestamp(view.now))
+            status["conditions"] = with_disruption(pod, status["conditions"], view.verdict[1], timestamps.unix_stamp(view.now))
     return status
-
-
-def timestamp(seconds: float) -> str:
-    """Return a time as the API writes it."""
-    return datetime.datetime.fromtimestamp(int(seconds), datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 def full_name(pod: Object) -> str:
@@ -170,7 +165,7 @@ def _state(container: Object, pod: Object, view: View, run: ContainerRun | None)
     """Return (state, lastState) of a container; lastState is {} where an earlier run says it."""
     name = container["name"]
     if run is not None and run.running:
-        return {"running": {"startedAt": timestamp(run.detail.started)}}, {}
+        return {"running": {"startedAt": timestamps.unix_stamp(run.detail.started)}}, {}
     waiting = view.waiting.get(name)
     if run is not None and run.exited:
         ended = _terminated(run, view)
@@ -202,8 +197,8 @@ def _terminated(run: ContainerRun, view: View) -> Object:
     found: Object = {
         "exitCode": detail.exit_code,
         "reason": reason,
-        "startedAt": timestamp(detail.started),
-        "finishedAt": timestamp(detail.finished),
+        "startedAt": timestamps.unix_stamp(detail.started),
+        "finishedAt": timestamps.unix_stamp(detail.finished),
         "containerID": f"{view.runtime}://{run.state.id}",
     }
     message = view.messages.get(run.state.id) or detail.message

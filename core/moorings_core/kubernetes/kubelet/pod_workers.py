@@ -15,7 +15,6 @@ from dataclasses import replace
 from functools import partial
 
 from moorings_core.base.backoff import Backoff
-from moorings_core.base.component_helpers.conditions import is_ready
 from moorings_core.base.component_helpers.volume_marks import is_mover
 from moorings_core.base.log import RepeatFilter, get_logger
 from moorings_core.base.monitoring.metrics import register_source
@@ -24,6 +23,7 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import NODES, PODS, SERVICES
 from moorings_core.ports.client import Client
+from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
 from moorings_core.ports.objects import Object, resource_version_of, status_of, uid_of
 from moorings_core.ports.runtime import ContainerState, Runtime, RuntimeFailure, RuntimeUnreachable, SandboxState

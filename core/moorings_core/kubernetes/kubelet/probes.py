@@ -13,8 +13,8 @@ from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 
-from moorings_core.base.component_helpers.conditions import is_ready
 from moorings_core.client.events import EventRecorder
+from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.objects import Object, status_of, uid_of
 

@@ -12,11 +12,11 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from moorings_core.base.monitoring.metrics import Metric, render
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, name_of, namespace_of, status_of, uid_of
 from moorings_core.ports.runtime import ContainerUsage, Runtime
 
 from .cgroups import NodeCgroup, NodeUsage
-from .pod_status import timestamp
 from .runtime_pod_status import CONTAINER, NAME, NAMESPACE
 
 BILLION = 1_000_000_000
@@ -82,7 +82,7 @@ def _pod(name: PodName, uid: str, containers: list[ContainerUsage], before: Samp
     stats = [_container(usage, before.containers.get(usage.container) if before else None) for usage in containers]
     at = max(usage.at for usage in containers)
     whole: Object = {"podRef": {"name": name[1], "namespace": name[0], "uid": uid}, "containers": stats}
-    whole["cpu"] = {"time": timestamp(at), "usageCoreNanoSeconds": sum(c["cpu"]["usageCoreNanoSeconds"] for c in stats)}
+    whole["cpu"] = {"time": timestamps.unix_stamp(at), "usageCoreNanoSeconds": sum(c["cpu"]["usageCoreNanoSeconds"] for c in stats)}
     rates = [c["cpu"]["usageNanoCores"] for c in stats if "usageNanoCores" in c["cpu"]]
     if len(rates) == len(stats):
         whole["cpu"]["usageNanoCores"] = sum(rates)
@@ -93,20 +93,20 @@ def _pod(name: PodName, uid: str, containers: list[ContainerUsage], before: Samp
 
 def _container(usage: ContainerUsage, before: ContainerUsage | None) -> Object:
     known = (before.at, before.cpu) if before else (None, None)
-    rootfs = {"time": timestamp(usage.at), "usedBytes": usage.disk}
+    rootfs = {"time": timestamps.unix_stamp(usage.at), "usedBytes": usage.disk}
     memory = _memory(usage.at, usage.memory, usage.memory_stats)
     return {"name": usage.labels[CONTAINER], **_cpu(usage.at, usage.cpu, *known), **memory, "rootfs": rootfs}
 
 
 def _cpu(at: float, used: float, before: float | None, used_before: float | None) -> Object:
-    stats: Object = {"time": timestamp(at), "usageCoreNanoSeconds": int(used * BILLION)}
+    stats: Object = {"time": timestamps.unix_stamp(at), "usageCoreNanoSeconds": int(used * BILLION)}
     if before is not None and used_before is not None and at > before:
         stats["usageNanoCores"] = max(int((used - used_before) / (at - before) * BILLION), 0)
     return {"cpu": stats}
 
 
 def _memory(at: float, working_set: int, stats: Mapping[str, int]) -> Object:
-    return {"memory": {"time": timestamp(at), "workingSetBytes": working_set, **stats}}
+    return {"memory": {"time": timestamps.unix_stamp(at), "workingSetBytes": working_set, **stats}}
 
 
 def _starts(pods: Iterable[Object]) -> dict[tuple[str, str, str], float]:

@@ -1,26 +1,10 @@
-"""Timestamps of the API, and chance that is the same after a restart."""
+"""Reads timestamps of the API, and draws chance that is the same after a restart."""
 
 import hashlib
-import time
 from datetime import datetime
 from functools import lru_cache
 
 from moorings_core.ports.simulation import Span
-
-
-@lru_cache(maxsize=4)
-def _second(seconds: int) -> str:
-    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds))
-
-
-def stamp(now: float) -> str:
-    """Return a Unix time as a metav1.Time: RFC 3339 in whole seconds."""
-    return _second(int(now))
-
-
-def micro_stamp(now: float) -> str:
-    """Return a Unix time as a metav1.MicroTime."""
-    return f"{_second(int(now))[:-1]}.{int(now % 1 * 1e6):06d}Z"
 
 
 @lru_cache(maxsize=1024)

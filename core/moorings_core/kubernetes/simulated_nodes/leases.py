@@ -12,8 +12,7 @@ from moorings_core.ports.client import Client, Create, Update, Write
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, NotFound
 from moorings_core.ports.objects import Object, name_of
-
-from .clock import micro_stamp
+from moorings_core.ports.timestamps import micro_stamp
 
 log = get_logger(__name__)
 NAMESPACE = "kube-node-lease"

@@ -6,6 +6,7 @@ from functools import cache
 from typing import NamedTuple
 
 from moorings_core.base.values.quantity import render
+from moorings_core.ports.conditions import dated
 from moorings_core.ports.objects import Object
 from moorings_core.ports.simulation import SIMULATED, SimulatedGroup
 
@@ -87,11 +88,7 @@ def new_node(declared: Declared, owner: str, cidrs: Sequence[str], now: str, *, 
 def with_ready(node: Object, now: str) -> Object:
     """Return a Node with the conditions of a healthy one. Conditions of other types stay."""
     known = {each["type"]: each for each in node["status"].get("conditions") or ()}
-    conditions = []
-    for wanted in CONDITIONS:
-        before = known.pop(wanted["type"], {})
-        since = before.get("lastTransitionTime", now) if before.get("status") == wanted["status"] else now
-        conditions.append(wanted | {"lastHeartbeatTime": now, "lastTransitionTime": since})
+    conditions = [dated(wanted | {"lastHeartbeatTime": now}, known.pop(wanted["type"], None), now) for wanted in CONDITIONS]
     return {**node, "status": {**node["status"], "conditions": [*conditions, *known.values()]}}
 
 

@@ -7,10 +7,11 @@ from moorings_core.client.resources import PODS
 from moorings_core.ports.client import Delete, Update, Write
 from moorings_core.ports.objects import Object, status_of, uid_of
 from moorings_core.ports.simulation import PodRule, Span
+from moorings_core.ports.timestamps import unix_stamp
 
 from . import pod_status
 from .addresses import NodeAddresses
-from .clock import chance, draw, stamp, unix_time
+from .clock import chance, draw, unix_time
 from .driver import Step
 
 ENDED = ("Succeeded", "Failed")
@@ -53,7 +54,7 @@ class PodRules:
 
     def _start(self, pod: Object, now: float) -> Sequence[Write]:
         addresses = self._addresses(pod["spec"]["nodeName"])
-        return _write(pod, pod_status.started(pod, stamp(now), addresses.own, addresses.of_pod(pod)))
+        return _write(pod, pod_status.started(pod, unix_stamp(now), addresses.own, addresses.of_pod(pod)))
 
 
 def has_labels(metadata: Object, wanted: Mapping[str, str]) -> bool:
@@ -68,7 +69,7 @@ def _is_stale(pod: Object) -> bool:
 
 
 def _refresh(pod: Object, now: float) -> Sequence[Write]:
-    return _write(pod, pod_status.running(pod, stamp(now)))
+    return _write(pod, pod_status.running(pod, unix_stamp(now)))
 
 
 def _exit(pod: Object, rule: PodRule, run_for: Span, now: float) -> Step:
@@ -94,7 +95,7 @@ def _deletion(pod: Object, rule: PodRule, phase: str | None) -> Step | None:
 
 
 def _change(status: Callable[[Object, str, int], Object], code: int, pod: Object, now: float) -> Sequence[Write]:
-    return _write(pod, status(pod, stamp(now), code))
+    return _write(pod, status(pod, unix_stamp(now), code))
 
 
 def _delete(pod: Object, now: float) -> Sequence[Write]:

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from moorings_core.base.component_helpers.conditions import is_true as is_true
+from moorings_core.ports.conditions import is_true as is_true
 from moorings_core.ports.objects import Object, status_of
 
 OURS = ("PodReadyToStartContainers", "Initialized", "Ready", "ContainersReady")

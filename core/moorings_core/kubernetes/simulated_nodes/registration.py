@@ -11,9 +11,9 @@ from moorings_core.ports.client import Client, Create, Delete, Patch, Update, Wr
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Key, Object, annotations_of, uid_of
+from moorings_core.ports.timestamps import unix_stamp
 
 from .addresses import free_ranges
-from .clock import stamp
 from .node_objects import OWNER, Declared, as_declared, declared_nodes, new_node
 
 log = get_logger(__name__)
@@ -82,7 +82,7 @@ class Registration:
         if not cidrs:
             log.error("no pod range is free for a simulated node: widen lab.simulation.podCIDRs", node=declared.name)
             return ()
-        return (Create(NODES, new_node(declared, self._owner, cidrs, stamp(time.time()), ready=self._ready)),)
+        return (Create(NODES, new_node(declared, self._owner, cidrs, unix_stamp(time.time()), ready=self._ready)),)
 
 
 def _updates(node: Object, declared: Declared) -> list[Write]:

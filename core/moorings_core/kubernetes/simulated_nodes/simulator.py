@@ -17,9 +17,9 @@ from moorings_core.ports.client import Client, Update, Write
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Key, Object, key_of, name_of, status_of, uid_of
 from moorings_core.ports.simulation import SIMULATED
+from moorings_core.ports.timestamps import unix_stamp
 
 from .addresses import NodeAddresses
-from .clock import stamp
 from .driver import Driver, Step
 from .kinds import Kinds
 from .leases import Leases, period_of
@@ -193,4 +193,4 @@ def _stay_ready(node: Object, now: float) -> Step | None:
 
 
 def _report_ready(node: Object, now: float) -> Sequence[Write]:
-    return (Update(NODES, with_ready(node, stamp(now)), "status"),)
+    return (Update(NODES, with_ready(node, unix_stamp(now)), "status"),)

@@ -20,6 +20,7 @@ from typing import IO, Any
 import orjson
 
 from moorings_core.base import atomic_files, release
+from moorings_core.ports import timestamps
 from moorings_core.ports.store import Page, Record, Store, StoreError, StoreEvent
 
 FORMAT = f"moorings-backup/{release.FORMATS['backup']}"
@@ -71,7 +72,7 @@ def write_with_keys(page: Page, keys: Mapping[str, bytes], file: IO[bytes]) -> N
         "revision": page.revision,
         "objects": len(page.records),
         "sha256": hashlib.sha256(objects).hexdigest(),
-        "time": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()),
+        "time": timestamps.now(),
     }
     with tarfile.open(fileobj=file, mode="w:gz", compresslevel=3) as archive:
         _add(archive, "backup.json", orjson.dumps(about, option=orjson.OPT_INDENT_2))

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from moorings_core.base.component_helpers.conditions import is_ready
+from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.objects import Object, status_of
 
 

@@ -2,12 +2,12 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from datetime import UTC, datetime
 
 from moorings_core.base.log import RepeatFilter, get_logger
 from moorings_core.client.resources import NODES
 from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.network.announcements import view_of
+from moorings_core.ports import timestamps
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object, status_of
@@ -40,6 +40,6 @@ def _is_unavailable(node: Object) -> bool:
 
 
 def _available() -> Object:
-    now = f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}"
+    now = timestamps.now()
     condition = {"type": CONDITION, "status": "False", "reason": "MooringsIsUp", "message": "moorings connects this node's pods"}
     return {"status": {"conditions": [condition | {"lastHeartbeatTime": now, "lastTransitionTime": now}]}}

@@ -5,11 +5,11 @@ The annotations of `config/cloud_choice.py` say which they are. Until the first 
 
 import asyncio
 from collections.abc import Callable, Hashable
-from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
 from moorings_core.base.supervise import ChangingComponents, Run, supervise
+from moorings_core.client.editing import only_for, retry_on_conflict
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config.backend_calls import await_backend
 from moorings_core.config.cloud_choice import LEAVING, read_choice, written_list
@@ -19,8 +19,7 @@ from moorings_core.config.range_record import with_record
 from moorings_core.ports.backend import Component
 from moorings_core.ports.cloud import OwnsResources
 from moorings_core.ports.cluster import CloudConfig, NetworkConfig
-from moorings_core.ports.errors import Conflict
-from moorings_core.ports.objects import Object, resource_version_of
+from moorings_core.ports.objects import Object
 from moorings_core.ports.server import ServerContext
 from moorings_core.swaps.directives import Stage
 from moorings_core.swaps.follower import Assignment, SwapFollower
@@ -90,15 +89,15 @@ class ServerClouds:
         await asyncio.Event().wait()  # what was written ends this task
 
     async def _forget(self, backend: str) -> None:
-        while True:
+        async def attempt() -> None:
             config_map = await self._client.get(CONFIG_MAPS, NAME, NAMESPACE)
             others = [cloud for cloud in read_choice(config_map).leaving if cloud.backend != backend]
             if not others:
                 await unmark(self._client)
-            metadata = {"annotations": {LEAVING: written_list(others)}, "resourceVersion": resource_version_of(config_map)}
-            with suppress(Conflict):
-                await self._client.patch(CONFIG_MAPS, NAME, NAMESPACE, {"metadata": metadata})
-                return
+            patch = {"metadata": {"annotations": {LEAVING: written_list(others)}}}
+            await self._client.patch(CONFIG_MAPS, NAME, NAMESPACE, only_for(config_map, patch))
+
+        await retry_on_conflict(attempt)
 
 
 async def _empty(component: Component, backend: str, departure: Departure) -> None:

@@ -5,12 +5,12 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
-from moorings_core.base.component_helpers.conditions import is_ready
 from moorings_core.client import resources
 from moorings_core.client.cloud_view import addresses_of
 from moorings_core.client.paging import all_of
 from moorings_core.ports import gateway
 from moorings_core.ports.client import Client
+from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.dns import SERVICE_NAME
 from moorings_core.ports.losses import Loss, LossKind, ObjectName
 from moorings_core.ports.objects import Key, Object, is_deleting, key_of, labels_of, name_of, owner_references_of, status_of

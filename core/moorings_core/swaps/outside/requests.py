@@ -1,22 +1,19 @@
 """Test traffic to entrances: a TCP handshake, and for a route a HEAD request, which changes nothing. Source: RFC 9110, 9.2.1 and 9.3.2."""
 
 import asyncio
-import re
-import ssl
 from collections.abc import Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 from enum import IntEnum
-from functools import cache
 from urllib.parse import quote
 
 from moorings_core.base.addresses import parse_address, url_host
+from moorings_core.client.transport import Connection, any_certificate
 
 from .entrances import HTTPS_PORT, ROUTE, Entrance
 
 AT_ONCE = 128
 SECONDS = 1.5
 """Allows for one lost SYN, which Linux repeats after a second"""
-STATUS_LINE = re.compile(rb"HTTP/1\.[01] (\d{3})")
 NOT_ROUTED = (400, 404, 421)
 """A 5xx means that the route exists, and the health check judges its pods"""
 
@@ -59,15 +56,13 @@ async def _answer_of(entrance: Entrance) -> Answer:
 
 
 async def _http_answer(entrance: Entrance, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> Answer:
-    host = quote(entrance.host) or url_host(entrance.address)
-    request = f"HEAD {quote(entrance.path, safe='/%')} HTTP/1.1\r\nHost: {host}\r\nUser-Agent: moorings-swap\r\nConnection: close\r\n\r\n"
-    with suppress(OSError, ValueError):
+    headers = {"Host": quote(entrance.host) or url_host(entrance.address), "User-Agent": "moorings-swap", "Connection": "close"}
+    with suppress(OSError, ValueError), closing(Connection(reader, writer)) as connection:
         async with asyncio.timeout(SECONDS):
             if entrance.port == HTTPS_PORT:
-                await writer.start_tls(_any_certificate(), server_hostname=entrance.host or None)
-            writer.write(request.encode())
-            if status := STATUS_LINE.match(await reader.readline()):
-                return Answer.HTTP if int(status[1]) in NOT_ROUTED else Answer.ROUTED
+                await writer.start_tls(any_certificate(), server_hostname=entrance.host or None)
+            response = await connection.exchange("HEAD", quote(entrance.path, safe="/%"), headers, b"")
+            return Answer.HTTP if response.status in NOT_ROUTED else Answer.ROUTED
     return Answer.CONNECTED
 
 
@@ -75,12 +70,3 @@ def _is_routable(text: str) -> bool:
     """An object's status must not lead the server to its own loopback ports, or to a cloud's metadata service."""
     address = parse_address(text)
     return address is None or not (address.is_loopback or address.is_link_local or address.is_unspecified or address.is_multicast)
-
-
-@cache
-def _any_certificate() -> ssl.SSLContext:
-    """The server need not know the workloads' authorities, and it sends nothing secret."""
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname = False
-    context.verify_mode = ssl.CERT_NONE
-    return context

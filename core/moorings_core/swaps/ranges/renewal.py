@@ -6,7 +6,6 @@ No node is cordoned: all of them hand out new addresses by then, so a pod may re
 from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 
-from moorings_core.base.component_helpers.conditions import is_ready
 from moorings_core.base.component_helpers.job_evictions import evicted_jobs, is_fatal
 from moorings_core.base.component_helpers.node_removal import MIRROR
 from moorings_core.base.component_helpers.probe_pods import addresses_of
@@ -17,6 +16,7 @@ from moorings_core.client import drain
 from moorings_core.client.last_replicas import LastReplicas
 from moorings_core.client.paging import all_of, pages_of
 from moorings_core.client.resources import JOBS, PODS
+from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.errors import Conflict, NotFound
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Object, annotations_of, key_of, name_of, namespace_of, spec_of, uid_of

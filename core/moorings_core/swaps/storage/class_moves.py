@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from moorings_core.base.terminal.plans import counted
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import PODS, VOLUME_MOVES
-from moorings_core.kubernetes.controllers import timestamps
+from moorings_core.ports import timestamps
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Key, Object, annotation_of, key_of, labels_of, name_of, namespace_of, status_of, uid_of

@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 
+from moorings_core.base.polling import until_async
 from moorings_core.base.supervise import until
 from moorings_core.config.backend_calls import call_backend, rehearse, run_component
 from moorings_core.config.backends import BrokenBackend, registered
@@ -67,9 +68,7 @@ async def require_access(driver: Driver) -> None:
 
 
 async def _use(name: str, socket: Path, work: Work) -> None:
-    async with asyncio.timeout(START_SECONDS):
-        while not await is_listening(socket):
-            await asyncio.sleep(POLL_SECONDS)
+    await until_async(lambda: is_listening(socket), START_SECONDS, POLL_SECONDS, TimeoutError)
     client = CsiClient(socket)
     try:
         await work(await describe_controller(name, client))

@@ -6,10 +6,11 @@ from collections.abc import Iterable
 from moorings_core.base.command_errors import SwapTimeout
 from moorings_core.base.component_helpers.csi_names import CAPACITY_DRIVER
 from moorings_core.base.component_helpers.csi_nodes import capacity_test, drivers_by_node
+from moorings_core.base.polling import until_async
 from moorings_core.client.resources import CSI_DRIVERS, CSI_NODES, CSI_STORAGE_CAPACITIES, NODES
 from moorings_core.config.storage_choice import ERROR, Drivers, backend_of, is_cloud_disks
 from moorings_core.kubernetes.api.version_skew import has_agent
-from moorings_core.kubernetes.controllers import conditions
+from moorings_core.ports import conditions
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object, labels_of, name_of
 from moorings_core.ports.simulation import REAL_NODES
@@ -46,14 +47,13 @@ async def capacities_published(client: Client, storage_class: Object, timeout: f
     """Wait until every Ready node has a capacity for a class, if its driver publishes any. Raises SwapTimeout."""
     if not (await client.get(CSI_DRIVERS, storage_class["provisioner"]))["spec"].get("storageCapacity"):
         return
-    try:
-        async with asyncio.timeout(timeout):
-            while not has_capacities(
-                storage_class, await listed(client, CSI_STORAGE_CAPACITIES), await listed(client, NODES, labels=REAL_NODES)
-            ):
-                await asyncio.sleep(POLL_SECONDS)
-    except TimeoutError:
-        raise SwapTimeout(f"{storage_class['provisioner']} has not reported its capacity after {timeout:g}s") from None
+
+    async def has_reported() -> bool:
+        capacities = await listed(client, CSI_STORAGE_CAPACITIES)
+        return has_capacities(storage_class, capacities, await listed(client, NODES, labels=REAL_NODES))
+
+    late = SwapTimeout(f"{storage_class['provisioner']} has not reported its capacity after {timeout:g}s")
+    await until_async(has_reported, timeout, POLL_SECONDS, lambda: late)
 
 
 def has_capacities(storage_class: Object, capacities: Iterable[Object], nodes: Iterable[Object]) -> bool:

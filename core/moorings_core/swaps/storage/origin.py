@@ -7,7 +7,7 @@ from moorings_core.client.resources import CONFIG_MAPS, CSI_DRIVERS, STORAGE_CLA
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.config.passwords import extract_passwords
 from moorings_core.config.storage_choice import kept_drivers
-from moorings_core.kubernetes.controllers import timestamps
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import name_of
 from moorings_core.swaps.choice import Choice, config_of

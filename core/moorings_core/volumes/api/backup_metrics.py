@@ -10,7 +10,7 @@ from prometheus_client.registry import Collector
 
 from moorings_core.base.component_helpers.volume_marks import GROUP
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
-from moorings_core.kubernetes.controllers import timestamps
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Key, Object, key_of, status_of
 from moorings_core.volumes import cluster_backups
 

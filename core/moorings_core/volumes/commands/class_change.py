@@ -13,8 +13,8 @@ from moorings_core.base.terminal.plan_review import Preview, Review
 from moorings_core.base.terminal.plans import Method, Plan, PlanStep, counted
 from moorings_core.base.terminal.progress import say
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STATEFUL_SETS, STORAGE_CLASSES
-from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.framework import View
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.losses import Waiver, enumeration

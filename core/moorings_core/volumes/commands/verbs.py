@@ -11,8 +11,8 @@ from moorings_core.base.terminal.plan_review import TEXT_PREVIEW, Preview
 from moorings_core.base.terminal.plans import Method, Plan, PlanStep
 from moorings_core.base.terminal.progress import say
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, VOLUME_MOVES
-from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.framework import View
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import MooringsError, NotFound
 from moorings_core.ports.losses import Forecast, Waiver

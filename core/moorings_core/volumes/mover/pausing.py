@@ -3,11 +3,11 @@
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress
-from datetime import UTC, datetime
 
 from moorings_core.base.log import get_logger
 from moorings_core.base.supervise import ChangingComponents
 from moorings_core.client.resources import PODS
+from moorings_core.ports import timestamps
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object, is_deleting, key_of, name_of, uid_of
 from moorings_core.volumes.pod_pauses import CONDITION, INTERRUPTED, LEASE_SECONDS, PAUSED, RESUME, RESUMED, answer_of, request_of
@@ -120,7 +120,7 @@ class _Pause:
 
     async def _answer(self, reason: str) -> None:
         condition = {"type": CONDITION, "status": str(reason == PAUSED), "reason": reason, "message": self.token}
-        condition["lastTransitionTime"] = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+        condition["lastTransitionTime"] = timestamps.now()
         change = {"metadata": {"uid": self.uid}, "status": {"conditions": [condition]}}
         key = key_of(self._pod)
         await self._node.client.patch(PODS, key.name, key.namespace, change, type="strategic", subresource="status")

@@ -3,6 +3,7 @@
 import copy
 from collections.abc import Iterable
 
+from moorings_core.ports.conditions import dated
 from moorings_core.ports.objects import Object, condition_status, status_of
 
 from . import crd_strategy, structural_schema
@@ -109,7 +110,6 @@ def _put(conditions: list[Object], kind: str, holds: bool, reason: str, message:
     new: Object = {"type": kind, "status": "True" if holds else "False", "reason": reason, "message": message}
     for index, old in enumerate(conditions):
         if old.get("type") == kind:
-            same = old.get("status") == new["status"] and old.get("lastTransitionTime")
-            conditions[index] = {"lastTransitionTime": old["lastTransitionTime"] if same else now, **new}
+            conditions[index] = dated(new, old, now)
             return
     conditions.append({"lastTransitionTime": now, **new})

@@ -15,7 +15,6 @@ from urllib.parse import parse_qsl, quote, urlencode
 
 import orjson
 
-from moorings_core.base.component_helpers.conditions import is_true
 from moorings_core.base.http.message import Request, Response
 from moorings_core.base.limits import MAX_AGGREGATED_RESPONSE_BYTES
 from moorings_core.base.log import get_logger
@@ -25,7 +24,6 @@ from moorings_core.client.transport import Connection, ConnectionBroken, as_sent
 from moorings_core.client.transport import Endpoint as Place
 from moorings_core.kubernetes.api.cache.collection import Change
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
-from moorings_core.kubernetes.api.encoding.codec import now
 from moorings_core.kubernetes.api.formats.json_body import deep_copy
 from moorings_core.kubernetes.api.requests import status_errors
 from moorings_core.kubernetes.api.requests.context import Context, User, WriteOptions
@@ -33,8 +31,10 @@ from moorings_core.kubernetes.api.tunnels.node_relay import Endpoint, NodeRelay
 from moorings_core.kubernetes.api.tunnels.proxy_rewrite import encoded_path, path_bytes
 from moorings_core.kubernetes.api.tunnels.service_resolver import ServiceResolver, verifying_context
 from moorings_core.kubernetes.api.writing.writes import Writer
+from moorings_core.ports.conditions import dated, is_true
 from moorings_core.ports.errors import AlreadyExists, ApiError, Conflict, NotFound, ServiceUnavailable
 from moorings_core.ports.objects import Key, Object, condition_of, name_of, spec_of, status_of
+from moorings_core.ports.timestamps import now
 
 from .proxy_identity import ProxyIdentity
 
@@ -337,9 +337,8 @@ class Aggregator:
             all_told: list[Object] = status_of(old).get("conditions") or []
             before = condition_of(old, "Available") or {}
             condition = {"type": "Available", "status": "True" if holds else "False", "reason": reason, "message": words}
-            moment = before["lastTransitionTime"] if before.get("status") == condition["status"] else now()
             others = [c for c in all_told if c is not before]
-            new["status"] = {"conditions": [*others, {**condition, "lastTransitionTime": moment}]}
+            new["status"] = {"conditions": [*others, dated(condition, before, now())]}
             return new
 
         try:

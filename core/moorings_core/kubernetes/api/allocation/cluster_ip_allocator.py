@@ -15,11 +15,11 @@ from moorings_core.base.scheme.schema import named
 from moorings_core.config import cluster_map
 from moorings_core.config.range_record import recorded_ranges
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache, put_record, store_key
-from moorings_core.kubernetes.api.encoding.codec import now
 from moorings_core.kubernetes.api.server_side_apply import update_tracking
 from moorings_core.kubernetes.api.server_side_apply.managed_fields import UPDATE, Manager
 from moorings_core.ports.objects import Key, Object, condition_of, is_deleting
 from moorings_core.ports.store import DeleteRecord, Operation
+from moorings_core.ports.timestamps import now
 
 GROUP = "networking.k8s.io"
 MANAGED_BY = "ipaddress.kubernetes.io/managed-by"

@@ -17,12 +17,12 @@ from moorings_core.base.scheme.custom_resources.version_priority import sorted_v
 from moorings_core.base.scheme.kinds import Kind, Scheme
 from moorings_core.kubernetes.api.cache.collection import Change
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
-from moorings_core.kubernetes.api.encoding.codec import now
 from moorings_core.kubernetes.api.formats.json_body import deep_copy
 from moorings_core.kubernetes.api.requests.context import SYSTEM, Context, WriteOptions
 from moorings_core.kubernetes.api.writing.writes import Writer
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Key, Object, condition_status, finalizers_of, key_of, name_of, resource_version_of, uid_of
+from moorings_core.ports.timestamps import now
 
 log = get_logger(__name__)
 SETTLE_SECONDS = 2.0

@@ -7,8 +7,6 @@ Source: upstream's pkg/audit/request.go; plugin/pkg/audit/truncate for the annot
 
 from __future__ import annotations
 
-import functools
-import time
 from json.encoder import encode_basestring_ascii as _text  # quicker for one text than a whole encoder
 from typing import Any
 
@@ -22,6 +20,7 @@ from moorings_core.kubernetes.api.access.attributes import Attributes, Decision
 from moorings_core.kubernetes.api.encoding import codec
 from moorings_core.kubernetes.api.requests.context import Context, User
 from moorings_core.kubernetes.api.requests.request_info import RequestInfo
+from moorings_core.ports import timestamps
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object
 
@@ -61,7 +60,7 @@ def _plain_line(entry: Entry, trail: Trail, decision: Decision) -> bytes:
     text = (
         f'{{"kind":"Event","apiVersion":"audit.k8s.io/v1","level":"Metadata","auditID":{_text(trail.id)},"stage":"{entry.stage}",'
         f'"requestURI":{_text(request.target)},{about}{reference},"responseStatus":{{"metadata":{{}},"code":{entry.status}}},'
-        f'"requestReceivedTimestamp":"{_moment(trail.received)}","stageTimestamp":"{_moment(entry.at)}",{_verdict(decision)}}}\n'
+        f'"requestReceivedTimestamp":"{timestamps.micro_stamp(trail.received)}","stageTimestamp":"{timestamps.micro_stamp(entry.at)}",{_verdict(decision)}}}\n'
     )
     return text.encode()
 
@@ -124,7 +123,7 @@ def event(entry: Entry) -> Object:
         made["responseStatus"] = {"metadata": {}, "code": entry.status} if answer is None else _status(entry.status, answer, quotes=quotes)
     if trail.audit_config.level != METADATA and entry.stage != "RequestReceived":
         made |= _content(entry, answer)
-    made["requestReceivedTimestamp"], made["stageTimestamp"] = _moment(trail.received), _moment(entry.at)
+    made["requestReceivedTimestamp"], made["stageTimestamp"] = timestamps.micro_stamp(trail.received), timestamps.micro_stamp(entry.at)
     if trail.decision is not None:
         decision = "allow" if trail.decision.allowed else "forbid"
         authorization = {"authorization.k8s.io/decision": decision, "authorization.k8s.io/reason": trail.decision.reason}
@@ -240,13 +239,3 @@ def _json(body: bytes) -> Any:
         return orjson.loads(body)
     except orjson.JSONDecodeError:
         return None
-
-
-@functools.lru_cache(maxsize=16)
-def _second(second: int) -> str:
-    return time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(second))
-
-
-def _moment(seconds: float) -> str:
-    second, micro = divmod(int(seconds * 1e6), 1_000_000)
-    return f"{_second(second)}.{micro:06d}Z"

@@ -5,9 +5,7 @@ Source: upstream's content negotiation; kubectl 1.37 sends protobuf for typed wr
 
 from __future__ import annotations
 
-import functools
 import json
-import time
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal, TypeVar
@@ -237,17 +235,6 @@ def _table_event(resource: Resource, kind: str, obj: Object, how: OutputOptions,
 
 def _bookmark(obj: Object, version: str) -> Object:
     return {"kind": "PartialObjectMetadata", "apiVersion": f"meta.k8s.io/{version}", "metadata": obj["metadata"]}
-
-
-def now() -> str:
-    """Return the time as the API writes it."""
-    return _written(int(time.time()))
-
-
-@functools.lru_cache(maxsize=1)
-def _written(second: int) -> str:
-    """Return a time as text: every write needs it, thousands of times a second."""
-    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))
 
 
 def _object(value: Any) -> Object:

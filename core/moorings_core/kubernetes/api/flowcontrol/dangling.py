@@ -11,11 +11,11 @@ from moorings_core.base.log import get_logger
 from moorings_core.base.scheme.kinds import Kind, Scheme
 from moorings_core.kubernetes.api.cache.collection import Change
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
-from moorings_core.kubernetes.api.encoding.codec import now
 from moorings_core.kubernetes.api.requests.context import Context, WriteOptions
 from moorings_core.kubernetes.api.writing.writes import Writer
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Key, Object, name_of, resource_version_of, status_of
+from moorings_core.ports.timestamps import now
 
 from .bootstrap_config import GROUP
 

@@ -1,10 +1,9 @@
 """NodeMetrics and PodMetrics. Source: Kubernetes' reference of metrics.k8s.io/v1beta1; metrics-server's pkg/api/pod.go."""
 
-from datetime import UTC, datetime
-
 from moorings_core.base.scheme.kinds import Kind
-from moorings_core.kubernetes.api.encoding.codec import now
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, Resource, key_of
+from moorings_core.ports.timestamps import now
 
 from .samples import NodeUsage, Usage
 
@@ -39,7 +38,7 @@ def _head(resource: Resource, subject: Object, usage: Usage) -> Object:
         "kind": resource.kind,
         "apiVersion": resource.api_version,
         "metadata": metadata | {"creationTimestamp": now()},
-        "timestamp": f"{datetime.fromtimestamp(usage.at, UTC):%Y-%m-%dT%H:%M:%SZ}",
+        "timestamp": timestamps.unix_stamp(usage.at),
         "window": f"{usage.window:.3f}s",
     }
 

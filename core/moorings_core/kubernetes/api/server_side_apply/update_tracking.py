@@ -13,11 +13,11 @@ from moorings_core.base.limits import LARGE_BYTES
 from moorings_core.base.scheme.kinds import Kind
 from moorings_core.base.scheme.omitempty import with_empty_fields
 from moorings_core.base.scheme.schema import Schema, named
-from moorings_core.kubernetes.api.encoding.codec import now
 from moorings_core.kubernetes.api.formats.json_encoding import dumps
 from moorings_core.kubernetes.api.requests.context import SYSTEM, Context
 from moorings_core.kubernetes.apis.registry import strategy_of
 from moorings_core.ports.objects import Object
+from moorings_core.ports.timestamps import now
 
 from .fields_v1 import NONE, Tree, changes, content
 from .managed_fields import UPDATE, Manager, managed_fields, track_create, track_update

@@ -1,6 +1,5 @@
 """Reviews, which are computed, not stored: SelfSubjectReview, SubjectAccessReview and its kin, TokenReview; and TokenRequest."""
 
-import datetime
 import time
 
 from moorings_core.base.scheme.field_errors import FieldError, invalid
@@ -19,6 +18,7 @@ from moorings_core.kubernetes.api.requests import status_errors
 from moorings_core.kubernetes.api.requests.context import Context, User
 from moorings_core.kubernetes.api.server_side_apply import update_tracking
 from moorings_core.kubernetes.api.server_side_apply.managed_fields import UPDATE, Manager
+from moorings_core.ports import timestamps
 from moorings_core.ports.errors import BadRequest
 from moorings_core.ports.objects import Key, Object, Resource, spec_of, uid_of
 
@@ -105,10 +105,10 @@ class Reviews:
                 "name": key.name,
                 "namespace": key.namespace,
                 "uid": uid_of(account),
-                "creationTimestamp": _moment(now),
+                "creationTimestamp": timestamps.unix_stamp(now),
             },
             "spec": {"boundObjectRef": None, **spec, "audiences": audiences, "expirationSeconds": seconds},
-            "status": {"token": token, "expirationTimestamp": _moment(now + seconds)},
+            "status": {"token": token, "expirationTimestamp": timestamps.unix_stamp(now + seconds)},
         }
 
     def _bound(self, key: Key, reference: Object | None) -> dict[str, Object]:
@@ -230,10 +230,6 @@ def _as_go(attributes: Object | None) -> Object | None:
 def _subject(spec: Object) -> User:
     extra = {key: tuple(values or ()) for key, values in (spec.get("extra") or {}).items()}
     return User(spec.get("user", ""), tuple(spec.get("groups") or ()), spec.get("uid", ""), extra)
-
-
-def _moment(seconds: int) -> str:
-    return datetime.datetime.fromtimestamp(seconds, datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 def _info(user: User) -> Object:

@@ -3,6 +3,7 @@
 import datetime
 
 from moorings_core.kubernetes.apis.strategy import Strategy
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, finalizers_of
 
 DEPENDENTS = {"Foreground": "foregroundDeletion", "Orphan": "orphan"}
@@ -50,7 +51,7 @@ def mark_deleted(strategy: Strategy, obj: Object, finalizers: list[str], grace: 
         moment = begun + datetime.timedelta(seconds=grace)
         if moment < now:
             moment, grace = now, min(grace, 1)
-        metadata["deletionTimestamp"] = moment.strftime("%Y-%m-%dT%H:%M:%SZ")
+        metadata["deletionTimestamp"] = timestamps.stamp(moment)
         metadata["deletionGracePeriodSeconds"] = grace
         if "generation" in metadata and known is None:
             metadata["generation"] += 1

@@ -5,20 +5,20 @@ from __future__ import annotations
 from dataclasses import replace
 from functools import cached_property
 
-from moorings_core.base.component_helpers.conditions import is_ready
 from moorings_core.base.scheme.kinds import Kind
 from moorings_core.base.scheme.label_index import BySelector
 from moorings_core.base.scheme.selectors import LabelSelector, from_label_selector
 from moorings_core.client.resources import PODS
 from moorings_core.kubernetes.api.cache.collection import Change, Collection
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache, put_record
-from moorings_core.kubernetes.api.encoding.codec import now
 from moorings_core.kubernetes.api.formats.json_body import deep_copy
 from moorings_core.kubernetes.api.requests import status_errors
 from moorings_core.kubernetes.api.requests.context import SYSTEM, Context, WriteOptions
+from moorings_core.ports.conditions import dated, is_ready
 from moorings_core.ports.errors import ApiError, Conflict, Forbidden, ServerTimeout, TooManyRequests
 from moorings_core.ports.objects import Key, Object, Resource, labels_of, name_of, namespace_of, resource_version_of, status_of
 from moorings_core.ports.store import PutRecord
+from moorings_core.ports.timestamps import now
 
 from .committer import Pending
 from .pod_binding import with_condition
@@ -203,8 +203,7 @@ def allowed_conditions(status: Object) -> list[Object]:
     word, reason = ("True", "SufficientPods") if allowed else ("False", "InsufficientPods")
     given = list(status.get("conditions") or ())
     old = next((c for c in given if c["type"] == ALLOWED), None)
-    moment = old["lastTransitionTime"] if old is not None and old["status"] == word else now()
-    new = {"type": ALLOWED, "status": word, "reason": reason, "message": "", "lastTransitionTime": moment}
+    new = dated({"type": ALLOWED, "status": word, "reason": reason, "message": ""}, old, now())
     if status.get("observedGeneration"):
         new["observedGeneration"] = status["observedGeneration"]
     return [new if c["type"] == ALLOWED else c for c in given] if old is not None else [*given, new]

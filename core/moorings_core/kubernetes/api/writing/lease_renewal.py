@@ -4,9 +4,9 @@ It gives what the general path gives, and leaves to that whatever is not plainly
 """
 
 from moorings_core.base.scheme.rfc3339 import parse_error
-from moorings_core.kubernetes.api.encoding.codec import now
 from moorings_core.kubernetes.api.server_side_apply.managed_fields import UPDATE
 from moorings_core.ports.objects import Object, Resource, spec_of
+from moorings_core.ports.timestamps import now
 
 
 def is_lease(resource: Resource) -> bool:

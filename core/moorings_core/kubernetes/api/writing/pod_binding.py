@@ -7,10 +7,10 @@ from dataclasses import replace
 
 from moorings_core.base.scheme.field_errors import invalid, not_supported, required
 from moorings_core.base.values import names
-from moorings_core.kubernetes.api.encoding.codec import now
 from moorings_core.kubernetes.api.requests import status_errors
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Key, Object, Resource, status_of
+from moorings_core.ports.timestamps import now
 
 
 def _shown(resource: Resource) -> Resource:

@@ -15,7 +15,6 @@ from moorings_core.kubernetes.api.allocation.allocation_hooks import NOTHING, Al
 from moorings_core.kubernetes.api.cache.collection import Collection, Stored
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache, put_record, store_key
 from moorings_core.kubernetes.api.encoding import body_validation
-from moorings_core.kubernetes.api.encoding.codec import now
 from moorings_core.kubernetes.api.formats.json_body import equal
 from moorings_core.kubernetes.api.name_generator import generate_name, new_uid
 from moorings_core.kubernetes.api.offload import on_loop
@@ -29,6 +28,7 @@ from moorings_core.kubernetes.apis.validation import validate_create, validate_s
 from moorings_core.ports.errors import ApiError, BadRequest
 from moorings_core.ports.objects import Key, Object, Resource, resource_version_of, uid_of
 from moorings_core.ports.store import DeleteRecord
+from moorings_core.ports.timestamps import now
 
 from . import deletions
 from .committer import Pending

@@ -19,7 +19,6 @@ from moorings_core.kubernetes.api.allocation.allocation_hooks import Allocators
 from moorings_core.kubernetes.api.allocation.service_transaction import ServiceAllocator
 from moorings_core.kubernetes.api.cache.collection import Collection
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
-from moorings_core.kubernetes.api.encoding.codec import now
 from moorings_core.kubernetes.api.formats.json_body import deep_copy
 from moorings_core.kubernetes.api.offload import Offload
 from moorings_core.kubernetes.api.reading.version_conversion import Converter, NeedsConversion
@@ -34,6 +33,7 @@ from moorings_core.ports.client import PatchType
 from moorings_core.ports.errors import AlreadyExists, BadRequest, Conflict
 from moorings_core.ports.objects import Key, Object, Resource, resource_version_of, uid_of
 from moorings_core.ports.store import PreconditionFailed, Store
+from moorings_core.ports.timestamps import now
 
 from .committer import AddressLost, Committer
 from .object_strategy import object_strategy

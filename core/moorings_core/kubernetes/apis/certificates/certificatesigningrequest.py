@@ -4,10 +4,10 @@ Source: upstream's strategies of certificates.k8s.io.
 """
 
 import datetime
-import time
 
 from moorings_core.base.scheme.printer_column import AGE, NAME, NONE, Column, field_column, human_duration
 from moorings_core.kubernetes.apis.strategy import Strategy
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, status_of
 
 SUBRESOURCES = ("status", "approval")
@@ -37,7 +37,7 @@ def _kept(condition: Object, before: Object) -> Object:
 
 
 def _timed(condition: Object, before: Object) -> Object:
-    now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+    now = timestamps.now()
     same = (old for old in before.get("conditions") or () if (old["type"], old["status"]) == (condition["type"], condition.get("status")))
     last = next((old["lastTransitionTime"] for old in same if old.get("lastTransitionTime")), now)
     return {

@@ -1,7 +1,5 @@
 """DeviceTaintRule (resource.k8s.io/v1): how it is defaulted, validated and shown."""
 
-import time
-
 from moorings_core.base.scheme.field_errors import FieldError, Path, too_many
 from moorings_core.base.scheme.printer_column import AGE, NAME, Column, field_column, since
 from moorings_core.base.scheme.validation import declarative
@@ -10,6 +8,7 @@ from moorings_core.base.scheme.validation.formats import driver_name, named
 from moorings_core.base.values import names
 from moorings_core.kubernetes.apis.resource import devices
 from moorings_core.kubernetes.apis.strategy import ALL_METADATA, Strategy
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, spec_of, status_of
 
 SELECTOR = Path("spec") / "deviceSelector"
@@ -20,14 +19,14 @@ MAX_CONDITIONS = 8
 
 def set_defaults(rule: Object) -> None:
     """Source: upstream's pkg/apis/resource/v1/defaults.go."""
-    _taint(rule).setdefault("timeAdded", _now())
+    _taint(rule).setdefault("timeAdded", timestamps.now())
 
 
 def prepare_for_update(new: Object, old: Object, subresource: str) -> None:
     """Tolerations count from when the taint got its effect. Source: upstream's pkg/registry/resource/devicetaintrule."""
     taint, before = _taint(new), _taint(old)
     if not subresource and taint.get("effect") != before.get("effect") and taint.get("timeAdded") == before.get("timeAdded"):
-        taint["timeAdded"] = _now()
+        taint["timeAdded"] = timestamps.now()
 
 
 def validate(rule: Object) -> list[FieldError]:
@@ -51,10 +50,6 @@ def _device_name(name: str, path: Path) -> list[FieldError]:
 
 def _taint(rule: Object) -> Object:
     return spec_of(rule).get("taint") or {}
-
-
-def _now() -> str:
-    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
 
 
 STRATEGY = Strategy(

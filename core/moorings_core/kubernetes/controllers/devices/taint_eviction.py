@@ -9,9 +9,10 @@ from datetime import datetime
 
 from moorings_core.base.component_helpers.pod_claims import allocated_devices, consumers, has_claims, is_reserved_for, used_claims
 from moorings_core.client.resources import DEVICE_TAINT_RULES, PODS, RESOURCE_CLAIMS, RESOURCE_SLICES
-from moorings_core.kubernetes.controllers import conditions, pods, writes
+from moorings_core.kubernetes.controllers import pods, writes
 from moorings_core.kubernetes.controllers.framework import PendingEvent, Result, View, Watch, WorkKey
 from moorings_core.kubernetes.controllers.tainteviction import disrupt
+from moorings_core.ports import conditions
 from moorings_core.ports.objects import Object, key_of, namespace_of, uid_of
 
 from . import taints

@@ -8,9 +8,10 @@ from datetime import datetime
 
 from moorings_core.base.component_helpers.pod_claims import allocated_devices
 from moorings_core.client.resources import DEVICE_TAINT_RULES, RESOURCE_CLAIMS, RESOURCE_SLICES
-from moorings_core.kubernetes.controllers import conditions, timestamps, writes
+from moorings_core.kubernetes.controllers import writes
 from moorings_core.kubernetes.controllers.framework import Intent, View
 from moorings_core.kubernetes.controllers.framework.offload import ReadsLargeObject
+from moorings_core.ports import conditions, timestamps
 from moorings_core.ports.objects import Key, Object, condition_of, key_of, status_of
 
 from .taints import BY_SELECTOR, NO_EXECUTE, is_current, selector_of, selectors_matching, tolerated_for, users_of

@@ -9,8 +9,9 @@ from itertools import product
 
 from moorings_core.base.component_helpers.pod_claims import allocated_devices, consumers, is_owner, used_claims
 from moorings_core.client.resources import DEVICE_TAINT_RULES, PODS, RESOURCE_SLICES
-from moorings_core.kubernetes.controllers import pods, timestamps
+from moorings_core.kubernetes.controllers import pods
 from moorings_core.kubernetes.controllers.framework import View
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, name_of, namespace_of, uid_of
 
 NO_EXECUTE = "NoExecute"

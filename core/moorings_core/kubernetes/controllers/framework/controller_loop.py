@@ -18,6 +18,7 @@ from moorings_core.base.monitoring.metrics import register_source
 from moorings_core.base.time_slice import TimeSlice
 from moorings_core.client.events import EventType
 from moorings_core.client.large_objects import run_in_worker_thread
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client, Create, Delete, Write
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Key, Object, Resource
@@ -253,7 +254,7 @@ class ControllerLoop:
         if isinstance(write, Delete):
             if answer.get("metadata", {}).get("deletionGracePeriodSeconds"):  # the object as it is stored now
                 cache.assume(answer)
-            when = self._now().strftime("%Y-%m-%dT%H:%M:%SZ")
+            when = timestamps.stamp(self._now())
             cache.assume_deleted(Key(write.namespace, write.name), write.uid, when)
             return
         other = isinstance(write, Create) and write.subresource

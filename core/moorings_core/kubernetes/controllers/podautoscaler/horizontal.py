@@ -7,9 +7,11 @@ from datetime import datetime
 from moorings_core.base.scheme.selectors import parse_labels
 from moorings_core.base.values.quantity import parse
 from moorings_core.client.resources import HORIZONTAL_POD_AUTOSCALERS
-from moorings_core.kubernetes.controllers import conditions, selected_pods, timestamps, writes
+from moorings_core.kubernetes.controllers import selected_pods, writes
 from moorings_core.kubernetes.controllers.framework import Intent, LiveRead, PendingEvent, RawRead, Result, View, WorkKey
+from moorings_core.ports import conditions, timestamps
 from moorings_core.ports.client import Update
+from moorings_core.ports.conditions import dated
 from moorings_core.ports.objects import Object, labels_of, name_of, namespace_of, status_of
 
 from .metrics import Failure, Proposal, ResourceOf, Workload, documents, failure, proposal
@@ -55,10 +57,8 @@ class Status:
 
     def say(self, kind: str, holds: bool, reason: str, message: str) -> None:
         """Put a condition in; the time of its last change stays while it holds as it did."""
-        before, word = self._conditions.get(kind, {}), "True" if holds else "False"
-        since = before["lastTransitionTime"] if before.get("status") == word else timestamps.stamp(self._now)
-        condition = {"type": kind, "status": word, "reason": reason, "message": message, "lastTransitionTime": since}
-        self._conditions[kind] = condition
+        condition = {"type": kind, "status": "True" if holds else "False", "reason": reason, "message": message}
+        self._conditions[kind] = dated(condition, self._conditions.get(kind), timestamps.stamp(self._now))
 
     def is_scaled_to_zero(self) -> bool:
         """Whether the replicas are gone because the autoscaler took them."""

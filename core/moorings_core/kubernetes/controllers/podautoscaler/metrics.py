@@ -14,8 +14,8 @@ from moorings_core.base.scheme.printer_column import NONE
 from moorings_core.base.scheme.printer_column import selector as selector_text
 from moorings_core.base.values.durations import seconds_of
 from moorings_core.base.values.quantity import render, to_milli
-from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.framework import Answer, RawRead, Read
+from moorings_core.ports import timestamps
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Object, name_of
 

@@ -12,7 +12,8 @@ from typing import NamedTuple, Protocol
 from moorings_core.base.component_helpers.resource_lists import is_pod_level_resource, total_pod_resources
 from moorings_core.base.component_helpers.sidecars import sidecars
 from moorings_core.base.values.quantity import to_milli
-from moorings_core.kubernetes.controllers import pods, timestamps
+from moorings_core.kubernetes.controllers import pods
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, condition_of, is_deleting, name_of
 
 MAX_REPLICAS = 2**31 - 1

@@ -21,9 +21,10 @@ from moorings_core.client.resources import (
     PODS,
     VOLUME_ATTACHMENTS,
 )
-from moorings_core.kubernetes.controllers import conditions, pods, timestamps, writes
+from moorings_core.kubernetes.controllers import pods, writes
 from moorings_core.kubernetes.controllers.framework import Intent, PendingEvent, Result, View, Watch, WorkKey
 from moorings_core.kubernetes.controllers.nodelifecycle import by_node
+from moorings_core.ports import conditions, timestamps
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
 from moorings_core.ports.objects import Object, condition_of, is_deleting, key_of, name_of, namespace_of, status_of, uid_of

@@ -19,10 +19,11 @@ from moorings_core.client.resources import (
     PODS,
     VOLUME_ATTACHMENTS,
 )
-from moorings_core.kubernetes.controllers import conditions, pods, writes
+from moorings_core.kubernetes.controllers import pods, writes
 from moorings_core.kubernetes.controllers.framework import PendingEvent, Result, View, Watch, WorkKey
 from moorings_core.kubernetes.controllers.nodelifecycle import by_node
 from moorings_core.kubernetes.controllers.tainteviction import disrupt
+from moorings_core.ports import conditions
 from moorings_core.ports.cluster import Timing
 from moorings_core.ports.objects import Object, is_deleting, key_of, name_of, namespace_of, owner_references_of, status_of
 

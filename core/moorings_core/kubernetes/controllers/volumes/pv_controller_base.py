@@ -6,8 +6,8 @@ from datetime import datetime
 from moorings_core.base.component_helpers.pod_references import claims
 from moorings_core.base.component_helpers.storage_class import class_of, is_default
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES
-from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.framework import Intent, Result, View, Watch, WorkKey
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, condition_of, name_of, namespace_of
 
 from .pv_claim_binder import Step, VolumesView, claim_step, volume_step

@@ -10,8 +10,8 @@ from datetime import datetime
 
 from moorings_core.base.component_helpers.storage_class import class_of
 from moorings_core.client.resources import CSI_NODES, NODES, PERSISTENT_VOLUME_CLAIMS, STORAGE_CLASSES
-from moorings_core.kubernetes.controllers import conditions
 from moorings_core.kubernetes.controllers.framework import Intent, LiveRead, Result, View, Watch, WorkKey
+from moorings_core.ports import conditions
 from moorings_core.ports.client import Patch
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object, annotations_of, finalizers_of, labels_of, name_of, namespace_of

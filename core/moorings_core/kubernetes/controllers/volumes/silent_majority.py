@@ -8,9 +8,9 @@ from collections.abc import Iterable
 from datetime import datetime
 
 from moorings_core.client.resources import LEASES, NODES
-from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.framework import View
 from moorings_core.kubernetes.controllers.nodelifecycle import LEASE_NAMESPACE
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, condition_of, name_of
 from moorings_core.ports.simulation import is_simulated
 

@@ -1,7 +1,7 @@
 """The PodScheduled condition of an unschedulable pod, and its status.nominatedNodeName."""
 
-import datetime
-
+from moorings_core.ports import timestamps
+from moorings_core.ports.conditions import dated
 from moorings_core.ports.objects import Object, status_of
 
 
@@ -14,9 +14,7 @@ def unschedulable_patch(pod: Object, message: str, nominated: str = "") -> Objec
     same = known is not None and known["status"] == "False" and known.get("message") == message
     if known is not None and same and known.get("observedGeneration") == generation and same_node:
         return None
-    now = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
-    changed = now if known is None or known["status"] != "False" else known.get("lastTransitionTime", now)
     condition = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": message}
     condition |= {} if generation is None else {"observedGeneration": generation}
     node = {} if same_node else {"nominatedNodeName": nominated or None}
-    return {"status": {"conditions": [{**condition, "lastTransitionTime": changed}], **node}}
+    return {"status": {"conditions": [dated(condition, known, timestamps.now())], **node}}

@@ -3,7 +3,6 @@
 Source: the Executor of kube-scheduler's pkg/scheduler/framework/preemption (prepareCandidate).
 """
 
-import datetime
 import time
 from collections.abc import Sequence
 
@@ -14,6 +13,7 @@ from moorings_core.kubernetes.scheduler.default_preemption.victim_selection impo
 from moorings_core.kubernetes.scheduler.requeuer import Requeuer
 from moorings_core.kubernetes.scheduler.scheduler_cache import SchedulerCache
 from moorings_core.kubernetes.scheduler.scheduling_queue import QueuedPodInfo, SchedulingQueue
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client, Delete, Patch, Write
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Key, Object, key_of, uid_of
@@ -95,7 +95,7 @@ def disruption_target_patch(victim: Object, preemptor: Object) -> Patch:
         "status": "True",
         "reason": PREEMPTED,
         "message": f"{scheduler}: preempting to accommodate a higher priority pod",
-        "lastTransitionTime": datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
+        "lastTransitionTime": timestamps.now(),
     }
     condition |= {"observedGeneration": metadata["generation"]} if "generation" in metadata else {}
     patch = {"metadata": {"uid": metadata["uid"]}, "status": {"conditions": [condition]}}

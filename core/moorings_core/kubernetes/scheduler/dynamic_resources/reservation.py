@@ -4,11 +4,11 @@ A claim gets the finalizer, then its allocation together with the pod as its con
 from which the next one goes on. Source: Reserve, PreBind and Unreserve of kube-scheduler's plugin.
 """
 
-import datetime
 from collections.abc import Sequence
 
 from moorings_core.base.component_helpers.pod_claims import is_reserved_for
 from moorings_core.kubernetes.scheduler.framework import Rejected
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Write
 from moorings_core.ports.objects import Key, Object, key_of, uid_of
 
@@ -91,7 +91,7 @@ class Reservation:
         if flight is None:
             return claim_writes.reserve(claim, self._pod)
         flight.sent_over = version(claim)
-        now = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+        now = timestamps.now()
         return claim_writes.allocate(claim, flight.allocation, self._pod, now)
 
 

@@ -1,7 +1,6 @@
 """Says why a gang waits: in the conditions and events of its pods, and in the condition of its PodGroup."""
 
 import asyncio
-import datetime
 
 from moorings_core.base.component_helpers.pod_group import INITIALLY_SCHEDULED, min_count
 from moorings_core.base.log import get_logger
@@ -9,6 +8,7 @@ from moorings_core.client.resources import POD_GROUPS, PODS
 from moorings_core.kubernetes.scheduler.cycles.pod_scheduled_condition import unschedulable_patch
 from moorings_core.kubernetes.scheduler.cycles.recorders import Recorders
 from moorings_core.kubernetes.scheduler.default_preemption.preemption import PreemptionEvaluator
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client, Patch
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Key, Object, condition_of, resource_version_of, uid_of
@@ -93,6 +93,6 @@ def wanted_condition(group: Object, bound: int, failure: tuple[str, str] | None)
     said = ("Scheduled", "") if is_scheduled else failure
     if known.get("status") == "True" or said is None or said == (known.get("reason"), known.get("message")):
         return None
-    now = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    now = timestamps.now()
     since = now if is_scheduled else known.get("lastTransitionTime", now)
     return {"type": INITIALLY_SCHEDULED, "status": str(is_scheduled), "reason": said[0], "message": said[1], "lastTransitionTime": since}

@@ -14,10 +14,10 @@ import yaml
 from gotpl.funcs import sprig
 
 from moorings_core.kubernetes.simulated_nodes.addresses import NodeAddresses
-from moorings_core.kubernetes.simulated_nodes.clock import stamp
 from moorings_core.kubernetes.simulated_nodes.errors import StageError
 from moorings_core.kubernetes.simulated_nodes.node_objects import CONDITIONS, VERSION
 from moorings_core.ports.objects import Object, name_of
+from moorings_core.ports.timestamps import unix_stamp
 
 from .fields import Fields
 
@@ -25,7 +25,7 @@ BUDGET = gotpl.ExecutionBudget(max_output_chars=1 << 20, max_iterations=10_000, 
 OUTSIDE = ("env", "expandenv", "getHostByName")
 """Sprig's functions that would show the server's environment, or block its event loop"""
 NETWORK = {"type": "NetworkUnavailable", "status": "False", "reason": "RouteCreated", "message": "the node is simulated"}
-STARTED = stamp(time.time())
+STARTED = unix_stamp(time.time())
 Functions = Mapping[str, Callable[..., object]]
 
 
@@ -67,7 +67,7 @@ def _pod_ips(*_: object) -> Sequence[str]:
 COMMON: Functions = {name: function for name, function in sprig.text_func_map().items() if name not in OUTSIDE} | {
     "Quote": _quote,
     "YAML": _yaml,
-    "Now": lambda: stamp(_subject.get().now),
+    "Now": lambda: unix_stamp(_subject.get().now),
     "StartTime": lambda: STARTED,
     "Version": lambda: VERSION,
     "NodeConditions": lambda: [dict(each) for each in (CONDITIONS[-1], *CONDITIONS[:-1], NETWORK)],

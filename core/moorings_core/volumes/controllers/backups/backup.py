@@ -4,8 +4,8 @@ from moorings_core.base.component_helpers.storage_class import class_of, is_encr
 from moorings_core.base.component_helpers.volume_marks import HOLD, awaits_data
 from moorings_core.base.component_helpers.volume_matching import is_bound_to
 from moorings_core.client.resources import PERSISTENT_VOLUMES
-from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.framework import Result
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, annotation_of, is_deleting, name_of, uid_of
 from moorings_core.volumes.controllers.moves.placement import reading_nodes
 from moorings_core.volumes.controllers.moves.preflight import Refused

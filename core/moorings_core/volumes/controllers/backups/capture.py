@@ -12,8 +12,8 @@ One snapshot or one group snapshot needs only Cutting and Copying. Each function
 
 import math
 
-from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.framework import Result
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import is_deleting, name_of, uid_of
 from moorings_core.volumes.pod_pauses import INTERRUPTED, LEASE_SECONDS, PAUSED, RESUMED
 from moorings_core.volumes.volume_backups import PENDING

@@ -6,9 +6,10 @@ from datetime import datetime
 from moorings_core.base.component_helpers.volume_marks import MOVE
 from moorings_core.client import resources
 from moorings_core.client.resources import BACKUP_REPOSITORIES, BACKUP_TASKS, NODES, PODS, VOLUME_BACKUPS, VOLUME_RESTORES
-from moorings_core.kubernetes.controllers import conditions, pods, timestamps, writes
+from moorings_core.kubernetes.controllers import pods, writes
 from moorings_core.kubernetes.controllers.framework import Intent, Result, View, Watch, WorkKey
 from moorings_core.kubernetes.controllers.volumes.attachdetach import claim_keys
+from moorings_core.ports import conditions, timestamps
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
 from moorings_core.ports.objects import Key, Object, Resource, is_deleting, labels_of, name_of, status_of

@@ -9,8 +9,9 @@ from moorings_core.base.component_helpers.pod_references import claims
 from moorings_core.base.component_helpers.storage_class import class_of, encrypts, is_default
 from moorings_core.base.component_helpers.volume_marks import filler_of, is_mover
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES, VOLUME_RESTORES
-from moorings_core.kubernetes.controllers import pods, timestamps
+from moorings_core.kubernetes.controllers import pods
 from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import NO_PROVISIONER, SELECTED_NODE
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Key, Object, annotation_of, labels_of, name_of, status_of
 from moorings_core.ports.volume_traits import ZONE
 from moorings_core.volumes.controllers.future_pods import FuturePods

@@ -2,9 +2,10 @@
 
 from moorings_core.base.component_helpers.volume_marks import HOLD, MOVE, awaits_data, filler_of
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
-from moorings_core.kubernetes.controllers import timestamps, writes
+from moorings_core.kubernetes.controllers import writes
 from moorings_core.kubernetes.controllers.framework import Result
 from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import SELECTED_NODE
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, annotation_of, is_deleting, name_of, owner_references_of, status_of, uid_of
 from moorings_core.volumes.controllers.mover_objects import create_held_claim
 from moorings_core.volumes.controllers.moves.preflight import Refused

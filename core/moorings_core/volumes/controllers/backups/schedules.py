@@ -5,10 +5,11 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 
 from moorings_core.client.resources import BACKUP_SCHEDULES, PERSISTENT_VOLUME_CLAIMS, PODS, VOLUME_BACKUPS
-from moorings_core.kubernetes.controllers import timestamps, writes
+from moorings_core.kubernetes.controllers import writes
 from moorings_core.kubernetes.controllers.controller_ref import reference_to
 from moorings_core.kubernetes.controllers.cron_schedule import Schedule
 from moorings_core.kubernetes.controllers.framework import Intent, PendingEvent, Result, View, Watch, WorkKey
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
 from moorings_core.ports.objects import Object, Resource, is_deleting, key_of, name_of, namespace_of, resource_version_of, status_of, uid_of

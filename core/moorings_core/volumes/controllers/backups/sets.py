@@ -6,8 +6,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from moorings_core.client.resources import VOLUME_BACKUPS
-from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.framework import Result
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, is_deleting, key_of, name_of, uid_of
 from moorings_core.volumes.volume_backups import repository_key
 

@@ -7,8 +7,9 @@ from datetime import datetime
 from moorings_core.base.component_helpers.volume_marks import move_of
 from moorings_core.client.resources import BACKUP_REPOSITORIES, BACKUP_TASKS, NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
 from moorings_core.kubernetes.api import version_skew
-from moorings_core.kubernetes.controllers import pods, timestamps, writes
+from moorings_core.kubernetes.controllers import pods, writes
 from moorings_core.kubernetes.controllers.framework import Intent, PendingEvent, Result, View
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, Resource, is_deleting, name_of, namespace_of, spec_of, status_of, uid_of
 from moorings_core.volumes.controllers.mover_objects import BY_CLAIM, BY_MOVE, own_metadata
 from moorings_core.volumes.controllers.moves.state import patch, users_of

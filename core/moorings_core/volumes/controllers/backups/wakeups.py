@@ -5,8 +5,8 @@ from collections.abc import Iterable, Sequence
 from moorings_core.base.component_helpers.volume_marks import filler_of
 from moorings_core.client import resources
 from moorings_core.client.resources import BACKUP_TASKS, VOLUME_BACKUPS, VOLUME_RESTORES
-from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.framework import View, WorkKey
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Key, Object, Resource, is_deleting, key_of, status_of
 from moorings_core.volumes.pod_pauses import request_of
 from moorings_core.volumes.volume_backups import PENDING, is_finished, repository_key, task_owner

@@ -8,8 +8,9 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from moorings_core.base.scheme.selectors import from_label_selector
 from moorings_core.client.resources import POD_DISRUPTION_BUDGETS
-from moorings_core.kubernetes.controllers import pods, timestamps, writes
+from moorings_core.kubernetes.controllers import pods, writes
 from moorings_core.kubernetes.controllers.framework import Intent, View
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, is_deleting, key_of, labels_of, name_of, status_of
 
 from . import groups

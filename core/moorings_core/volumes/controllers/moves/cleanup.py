@@ -6,8 +6,9 @@ from moorings_core.base.component_helpers.volume_marks import FORMER, INCOMING, 
 from moorings_core.base.component_helpers.volume_matching import size
 from moorings_core.base.component_helpers.volume_nodes import is_released
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
-from moorings_core.kubernetes.controllers import timestamps, writes
+from moorings_core.kubernetes.controllers import writes
 from moorings_core.kubernetes.controllers.framework import Intent
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, annotation_of, is_deleting, labels_of, status_of
 from moorings_core.volumes.volume_moves import (
     CLAIM_REQUEST,

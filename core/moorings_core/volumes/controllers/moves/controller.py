@@ -8,10 +8,11 @@ from moorings_core.base.component_helpers.pod_references import claims as claims
 from moorings_core.base.component_helpers.volume_marks import move_of, role_of
 from moorings_core.client import resources
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_MOVES
-from moorings_core.kubernetes.controllers import pods, timestamps, writes
+from moorings_core.kubernetes.controllers import pods, writes
 from moorings_core.kubernetes.controllers.controller_ref import controller_of
 from moorings_core.kubernetes.controllers.framework import LiveRead, Result, View, Watch, WorkKey
 from moorings_core.kubernetes.controllers.volumes.attachdetach import claim_keys
+from moorings_core.ports import timestamps
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.objects import Object, Resource, finalizers_of, is_deleting, key_of, name_of, namespace_of, status_of
 from moorings_core.volumes import volume_moves as moves

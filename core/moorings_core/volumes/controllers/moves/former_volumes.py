@@ -4,8 +4,8 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime
 
 from moorings_core.client.resources import PERSISTENT_VOLUMES, VOLUME_MOVES
-from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.framework import Intent, LiveRead, Result, View, Watch, WorkKey
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import ObjectList, Patch
 from moorings_core.ports.objects import Object, annotation_of, name_of
 from moorings_core.volumes.volume_moves import KEEP_UNTIL, forgetting, is_former

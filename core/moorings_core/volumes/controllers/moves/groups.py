@@ -7,8 +7,8 @@ on each move switches or fails on its own. The safety of the data never depends 
 from collections.abc import Iterable, Sequence
 
 from moorings_core.client.resources import VOLUME_MOVES
-from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.framework import Intent
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, annotation_of, is_deleting, key_of
 from moorings_core.volumes.volume_moves import COPYING, GROUP, GROUP_STALLED_AT, MAX_GROUP, PENDING, PROVISIONING, phase_of
 

@@ -1,8 +1,9 @@
 """The dry run of a move: a mover pod mounts the old volume, and its agent counts the files. No other pod is touched."""
 
 from moorings_core.client.resources import PODS, VOLUME_MOVES
-from moorings_core.kubernetes.controllers import timestamps, writes
+from moorings_core.kubernetes.controllers import writes
 from moorings_core.kubernetes.controllers.framework import Intent, Result
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Create
 from moorings_core.ports.errors import AlreadyExists
 from moorings_core.ports.objects import is_deleting, name_of

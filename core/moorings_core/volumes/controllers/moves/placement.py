@@ -22,8 +22,8 @@ from moorings_core.client.resources import (
     PERSISTENT_VOLUME_CLAIMS,
     PERSISTENT_VOLUMES,
 )
-from moorings_core.kubernetes.controllers import conditions
 from moorings_core.kubernetes.controllers.framework import View
+from moorings_core.ports import conditions
 from moorings_core.ports.objects import Object, annotation_of, key_of, labels_of, name_of, namespace_of
 from moorings_core.ports.volume_traits import ZONE
 from moorings_core.volumes.controllers.pod_rules import Place

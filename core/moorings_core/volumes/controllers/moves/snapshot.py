@@ -7,9 +7,9 @@ from moorings_core.base.component_helpers.snapshot_classes import is_generated
 from moorings_core.base.component_helpers.storage_class import restoring_class
 from moorings_core.base.component_helpers.volume_marks import move_of
 from moorings_core.client.resources import STORAGE_CLASSES, VOLUME_SNAPSHOT_CLASSES, VOLUME_SNAPSHOTS
-from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.framework import Intent, LiveRead, Result
 from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import SELECTED_NODE
+from moorings_core.ports import timestamps
 from moorings_core.ports.client import Create, ObjectList
 from moorings_core.ports.errors import AlreadyExists, ApiError
 from moorings_core.ports.objects import Object, annotation_of, name_of, status_of

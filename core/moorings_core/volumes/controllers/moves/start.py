@@ -5,9 +5,10 @@ from collections.abc import Iterable, Sequence
 from moorings_core.base.component_helpers.storage_class import class_of
 from moorings_core.base.component_helpers.volume_marks import INCOMING, ROLE
 from moorings_core.client.resources import PERSISTENT_VOLUMES, VOLUME_MOVES
-from moorings_core.kubernetes.controllers import timestamps, writes
+from moorings_core.kubernetes.controllers import writes
 from moorings_core.kubernetes.controllers.framework import Result, View
 from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import SELECTED_NODE
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Key, Object, annotation_of, finalizers_of, name_of, namespace_of, status_of, uid_of
 from moorings_core.volumes.volume_moves import (
     COMPLETED,

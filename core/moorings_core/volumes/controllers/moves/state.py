@@ -8,10 +8,11 @@ from typing import Any
 
 from moorings_core.base.component_helpers.volume_marks import FORGOTTEN, HOLD, is_mover, move_of, role_of
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_MOVES
-from moorings_core.kubernetes.controllers import conditions, timestamps, writes
+from moorings_core.kubernetes.controllers import writes
 from moorings_core.kubernetes.controllers.controller_ref import controller_of
 from moorings_core.kubernetes.controllers.framework import Intent, PendingEvent, Result, View
 from moorings_core.kubernetes.controllers.volumes.attachdetach import claim_keys
+from moorings_core.ports import conditions, timestamps
 from moorings_core.ports.client import Patch
 from moorings_core.ports.objects import (
     Object,

@@ -10,9 +10,9 @@ from typing import NamedTuple
 from moorings_core.base.component_helpers.storage_class import ANNOTATION, asks_for_class, class_of, is_default
 from moorings_core.base.component_helpers.volume_matching import size
 from moorings_core.client.resources import NAMESPACES, STATEFUL_SETS, STORAGE_CLASSES, VOLUME_MOVES
-from moorings_core.kubernetes.controllers import timestamps
 from moorings_core.kubernetes.controllers.controller_ref import controller_of
 from moorings_core.kubernetes.controllers.framework import LiveRead, Result, View
+from moorings_core.ports import timestamps
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Key, Object, annotation_of, annotations_of, finalizers_of, is_deleting, name_of, status_of, uid_of
 from moorings_core.volumes.volume_moves import CLAIM_REQUEST, HOLDING, RECREATED_BY, SWITCHING, phase_of

@@ -9,6 +9,7 @@ import re
 from collections.abc import Mapping
 from datetime import UTC, datetime
 
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object
 from moorings_core.volumes.volume_backups import OK, BackupEntry
 
@@ -53,7 +54,7 @@ def entry_of(snapshot: Object, state: str = OK) -> BackupEntry:
     summary = snapshot.get("summary") or {}
     return {
         "id": snapshot["id"],
-        "time": time_of(snapshot).strftime("%Y-%m-%dT%H:%M:%SZ"),
+        "time": timestamps.stamp(time_of(snapshot)),
         "namespace": tags.get("namespace", "")[:63],
         "claim": tags.get("claim", ""),
         "volumeMode": "Block" if tags.get("mode") == "Block" else "Filesystem",

@@ -4,7 +4,6 @@ Source: upstream's pkg/api/persistentvolume, persistentvolumeclaim, storage and 
 """
 
 import datetime
-import time
 
 from moorings_core.base.component_helpers.storage_class import class_of
 from moorings_core.base.scheme.field_errors import Path
@@ -14,6 +13,7 @@ from moorings_core.base.scheme.warnings.node_labels import expressions
 from moorings_core.kubernetes.apis.common_columns import access_modes_column, phase_or_terminating
 from moorings_core.kubernetes.apis.core.persistentvolume.validation import validate, validate_update
 from moorings_core.kubernetes.apis.strategy import Strategy
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, annotations_of, status_of
 
 ANNOTATIONS = Path("metadata.annotations")
@@ -65,7 +65,7 @@ def prepare_for_status_update(new: Object, old: Object) -> None:
         if before.get(field) is not None:
             status.setdefault(field, before[field])
     elif status.get(field) in (None, before.get(field)):
-        status[field] = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+        status[field] = timestamps.now()
 
 
 STRATEGY = Strategy(

@@ -2,9 +2,9 @@
 
 import datetime
 
-from moorings_core.base.component_helpers.conditions import is_ready
 from moorings_core.base.component_helpers.sidecars import sidecars
 from moorings_core.base.scheme.printer_column import NONE, format_age
+from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.objects import Object
 
 

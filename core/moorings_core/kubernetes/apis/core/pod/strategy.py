@@ -3,8 +3,6 @@
 Source: upstream's pkg/registry strategies.
 """
 
-import time
-
 from moorings_core.base.component_helpers.qos import qos_class
 from moorings_core.base.scheme.printer_column import AGE, NAME, Column, field_column
 from moorings_core.kubernetes.apis.core.pod import prepare, subresources
@@ -15,6 +13,7 @@ from moorings_core.kubernetes.apis.core.pod.validation.pod import validate
 from moorings_core.kubernetes.apis.core.pod.warnings import pod
 from moorings_core.kubernetes.apis.core.pod.warnings.pod import of_given_pod, of_pod
 from moorings_core.kubernetes.apis.strategy import Strategy
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, status_of
 
 DEFAULT_GRACE = 30
@@ -80,7 +79,7 @@ def deletion_response(pod: Object) -> Object:
     """Return a pod as the response to its deletion has it: it was marked first, whatever its grace period."""
     if "deletionTimestamp" in pod["metadata"]:
         return {**pod, "metadata": {**pod["metadata"], "deletionGracePeriodSeconds": 0}}
-    marks = {"deletionTimestamp": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()), "deletionGracePeriodSeconds": 0}
+    marks = {"deletionTimestamp": timestamps.now(), "deletionGracePeriodSeconds": 0}
     return {**pod, "metadata": {**pod["metadata"], **marks, "generation": pod["metadata"].get("generation", 0) + 1}}
 
 

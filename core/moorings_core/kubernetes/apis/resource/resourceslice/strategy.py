@@ -3,17 +3,16 @@
 Source: upstream's pkg/registry/resource.
 """
 
-import time
-
 from moorings_core.base.scheme.printer_column import AGE, NAME, field_column
 from moorings_core.kubernetes.apis.resource.resourceslice.validation import validate_slice
 from moorings_core.kubernetes.apis.strategy import Strategy
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, spec_of
 
 
 def set_defaults(obj: Object) -> None:
     """Set a ResourceSlice's defaults. Source: upstream's pkg/apis/resource/v1/defaults.go."""
-    now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+    now = timestamps.now()
     for device in spec_of(obj).get("devices") or ():
         for taint in device.get("taints") or ():
             taint.setdefault("timeAdded", now)

@@ -8,7 +8,8 @@ from dataclasses import dataclass
 
 from moorings_core.base.component_helpers.volume_marks import MOVE
 from moorings_core.client.resources import ROLE_BINDINGS, ROLES, SERVICE_ACCOUNTS, VOLUME_MOVES
-from moorings_core.kubernetes.controllers import pods, timestamps
+from moorings_core.kubernetes.controllers import pods
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, Resource, condition_of, is_deleting, name_of, status_of
 from moorings_core.volumes.controllers.moves.objects import metadata
 from moorings_core.volumes.controllers.moves.preflight import kubectl

@@ -7,7 +7,7 @@ Source: upstream's pkg/controller/volume/persistentvolume/pv_controller.go, sync
 from moorings_core.base.component_helpers.storage_class import class_of
 from moorings_core.base.component_helpers.volume_marks import MOVED_FROM, OUTGOING, role_of
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
-from moorings_core.kubernetes.controllers import timestamps, writes
+from moorings_core.kubernetes.controllers import writes
 from moorings_core.kubernetes.controllers.framework import Intent, Result
 from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import (
     BIND_COMPLETED,
@@ -16,6 +16,7 @@ from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import (
     PROVISIONER,
     SELECTED_NODE,
 )
+from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, annotation_of, annotations_of, finalizers_of, is_deleting, name_of, uid_of
 from moorings_core.volumes.controllers.moves import cleanup, records, templates
 from moorings_core.volumes.controllers.moves.preflight import kubectl, requested

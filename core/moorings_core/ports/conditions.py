@@ -2,8 +2,24 @@
 
 from collections.abc import Sequence
 
-from moorings_core.base.component_helpers.conditions import is_true as is_true
-from moorings_core.ports.objects import Object
+from .objects import AnyObject, Object, condition_of
+
+
+def is_true(obj: AnyObject, kind: str) -> bool:
+    """Whether an object has a condition of a type with the status True."""
+    condition = condition_of(obj, kind)
+    return condition is not None and condition.get("status") == "True"
+
+
+def is_ready(obj: AnyObject) -> bool:
+    """Whether a Pod or a Node is Ready."""
+    return is_true(obj, "Ready")
+
+
+def dated(condition: Object, previous: Object | None, now: str) -> Object:
+    """Return a condition with its lastTransitionTime: that of the previous one while the status stays the same, and otherwise `now`."""
+    since = previous.get("lastTransitionTime") if previous and previous.get("status") == condition["status"] else None
+    return {**condition, "lastTransitionTime": since or now}
 
 
 def pick(conditions: Sequence[Object], kind: str) -> Object | None:
