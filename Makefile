@@ -82,6 +82,7 @@ facts:  ## regenerate the facts about API kinds from upstream's Go modules
 	@scripts/setup.sh tests
 	@python -m moorings_core.base.scheme.generate
 	@python -m moorings_gateway.crds.generate
+	@python scripts/kinds_stub.py
 
 recording: setup  ## record a swap under load in a lab, for the README
 	@scripts/setup.sh quick

@@ -6,8 +6,8 @@ from ipaddress import ip_address, ip_network
 from typing import Any
 
 from moorings_core.config.parameter_types import LABELS, TEXT, TEXTS, flag, mapping, one_of, shaped, whole
+from moorings_core.ports.kinds import PolicyRule
 from moorings_core.ports.needs import Need
-from moorings_core.ports.objects import Object
 from moorings_core.ports.parameters import Capability, Declaration, Parameter, always
 
 from .resources import GROUP
@@ -87,7 +87,7 @@ def _hsts(value: Any) -> str:
     return "" if is_valid else 'expected "max-age=SECONDS", optionally followed by "; includeSubDomains" and "; preload"'
 
 
-def _rule(group: str, resources: list[str], verbs: list[str]) -> Object:
+def _rule(group: str, resources: list[str], verbs: list[str]) -> PolicyRule:
     return {"apiGroups": [group], "resources": resources, "verbs": verbs}
 
 

@@ -86,7 +86,9 @@ def until(check: Callable[[], T | None], limit: float | Deadline, pause: Pause, 
     raise failure()
 
 
-async def until_async(check: Callable[[], Awaitable[object]], seconds: float, pause: float, failure: Callable[[], Exception]) -> None:
+async def until_async(
+    check: Callable[[], Awaitable[object]], seconds: float | None, pause: float, failure: Callable[[], Exception]
+) -> None:
     """Wait until `check` has a true result. After a timeout, interrupt it and raise what `failure` returns."""
     import asyncio
 

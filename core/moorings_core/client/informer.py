@@ -16,32 +16,39 @@ import math
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from types import MappingProxyType
-from typing import Any
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from moorings_core.base.backoff import Backoff
 from moorings_core.base.log import get_logger
 from moorings_core.base.time_slice import TimeSlice
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Expired, Gone, NotFound, ServiceUnavailable
-from moorings_core.ports.objects import Key, Object, Resource, key_of
+from moorings_core.ports.objects import AnyObject, Key, Object, Resource, key_of
 
-Handler = Callable[[Object | None, Object | None], None]
+if TYPE_CHECKING:
+    import typing_extensions
+
+    ObjectT = typing_extensions.TypeVar("ObjectT", bound=AnyObject, default=Object)
+else:
+    ObjectT = TypeVar("ObjectT")  # defaults need Python 3.13
+
+Handler = Callable[[ObjectT | None, ObjectT | None], None]
 """Called as handler(old, new): (None, new) for an addition, (old, new) for a change, (old, None) for a removal."""
 
 SizedHandler = Callable[[Object | None, Object | None, int], None]
 """A Handler that is also given about how many bytes the new object has as JSON; 0: not known."""
 
-IndexFunction = Callable[[Object], Iterable[str]]
-Transform = Callable[[Object], Object]
+IndexFunction = Callable[[ObjectT], Iterable[str]]
+Transform = Callable[[ObjectT], ObjectT]
 """Returns what is kept of an object; name, namespace and resourceVersion have to stay where they are."""
 
 log = get_logger(__name__)
 
 
-def isolated(function: IndexFunction, where: str) -> IndexFunction:
+def isolated(function: IndexFunction[ObjectT], where: str) -> IndexFunction[ObjectT]:
     """Return an index function that gives no values for an object on which `function` fails."""
 
-    def values(obj: Object) -> Iterable[str]:
+    def values(obj: ObjectT) -> Iterable[str]:
         try:
             return tuple(function(obj))
         except Exception:
@@ -51,7 +58,7 @@ def isolated(function: IndexFunction, where: str) -> IndexFunction:
     return values
 
 
-def notify(handlers: Iterable[Handler], old: Object | None, new: Object | None, resource: Resource) -> None:
+def notify(handlers: Iterable[Handler[Any]], old: Object | None, new: Object | None, resource: Resource) -> None:
     """Call every handler, also after one that fails."""
     for handler in handlers:
         try:
@@ -83,8 +90,11 @@ class _Decoded(Mapping[Key, Object]):
         return len(self._kept)
 
 
-class Informer:
-    """A cache with the newest known state of a collection. Objects are shared: never change one."""
+class Informer(Generic[ObjectT]):
+    """A cache with the newest known state of a collection. Objects are shared: never change one.
+
+    `Informer[kinds.Service](client, SERVICES)` has typed objects. Without a type, they are `Object`s.
+    """
 
     def __init__(
         self,
@@ -94,7 +104,7 @@ class Informer:
         *,
         labels: str = "",
         fields: str = "",
-        transform: Transform | None = None,
+        transform: Transform[ObjectT] | None = None,
         page: int = 0,
         packed: bool = False,
         probe: bool = False,
@@ -111,30 +121,30 @@ class Informer:
         self._is_optional = optional
         self._version = ""
         """From where the watch resumes; "": a list has to come first"""
-        self._transform = transform or (lambda obj: obj)
+        self._transform: Transform[Any] = transform or _as_it_is
         self._client, self._namespace, self._labels, self._fields = client, namespace, labels, fields
         self._pack: Callable[[Object], Any] = _pack if packed else _as_it_is
         self._read: Callable[[Any], Object] = _unpack if packed else _as_it_is
         self._kept: dict[Key, Any] = {}
-        self._items: Mapping[Key, Object] = _Decoded(self._kept) if packed else MappingProxyType(self._kept)
-        self._handlers: list[Handler] = []
+        self._items: Mapping[Key, Any] = _Decoded(self._kept) if packed else MappingProxyType(self._kept)
+        self._handlers: list[Handler[Any]] = []
         self._sized_handlers: list[SizedHandler] = []
-        self._index_functions: dict[str, IndexFunction] = {}
+        self._index_functions: dict[str, IndexFunction[Any]] = {}
         self._indexes: dict[str, dict[str, Key | dict[Key, None]]] = {}
         self._synced = asyncio.Event()
         self.problem = ""
         """Why the cache may be stale: the watch has failed; "" while it works."""
 
     @property
-    def items(self) -> Mapping[Key, Object]:
+    def items(self) -> Mapping[Key, ObjectT]:
         """Every object by key."""
         return self._items
 
-    def get(self, name: str, namespace: str = "") -> Object | None:
+    def get(self, name: str, namespace: str = "") -> ObjectT | None:
         """Return one object, or None."""
         return self._items.get(Key(namespace, name))
 
-    def on_change(self, handler: Handler, *, known: bool = True) -> None:
+    def on_change(self, handler: Handler[ObjectT], *, known: bool = True) -> None:
         """Call handler at every change from now on, and (known) at once for what is there."""
         self._handlers.append(handler)
         for obj in list(self._items.values()) if known else ():
@@ -146,14 +156,14 @@ class Informer:
         for obj in list(self._items.values()):
             self._notify_sized(handler, None, obj, 0)
 
-    def add_index(self, name: str, function: IndexFunction) -> None:
+    def add_index(self, name: str, function: IndexFunction[ObjectT]) -> None:
         """Index objects under every value that function returns for them."""
         self._index_functions[name] = isolated(function, f"{self.resource.plural} by {name}")
         self._indexes[name] = {}
         for key, obj in self._items.items():
             self._index_one(name, key, None, obj)
 
-    def by_index(self, name: str, value: str) -> Sequence[Object]:
+    def by_index(self, name: str, value: str) -> Sequence[ObjectT]:
         """Return the objects that index `name` holds under value."""
         bucket = self._indexes[name].get(value, {})
         return [self._items[key] for key in ((bucket,) if isinstance(bucket, Key) else bucket)]
@@ -260,10 +270,11 @@ class Informer:
     def _transformed(self, obj: Object) -> Object | None:
         """Return the transformed object, None where the transform fails: it counts as absent."""
         try:
-            return self._transform(obj)
+            kept: Object = self._transform(obj)
         except Exception:
             log.exception("caching an object failed", resource=self.resource.plural, object=str(key_of(obj)))
             return None
+        return kept
 
     def _apply(self, key: Key, kept: Any, size: int = 0) -> None:
         """Take in what is kept of an object now, None: it is gone."""

@@ -30,8 +30,9 @@ from collections.abc import Awaitable, Callable, Sequence
 from enum import Enum
 from typing import NamedTuple, Protocol, runtime_checkable
 
+from . import kinds
 from .node import NodeContext
-from .objects import Object, name_of, uid_of
+from .objects import name_of, uid_of
 
 NAMESPACE = "kube-system"
 """The namespace of the DNS Service."""
@@ -71,7 +72,7 @@ class EndpointRole(Enum):
     """The server gets no queries."""
 
     @property
-    def conditions(self) -> dict[str, bool]:
+    def conditions(self) -> kinds.EndpointConditions:
         """The conditions that express this role in an EndpointSlice."""
         is_ready = self is EndpointRole.READY
         return {"ready": is_ready, "serving": self is not EndpointRole.WITHDRAWN, "terminating": not is_ready}
@@ -134,13 +135,19 @@ def cluster_dns_ip(cidr: str) -> str:
     return str(ipaddress.ip_network(cidr, strict=False)[POSITION])
 
 
-def service(cidr: str) -> Object:
+def service(cidr: str) -> kinds.Service:
     """Return the DNS Service, given the cluster's first Service range."""
-    ports = [{"name": name, "port": PORT, "protocol": protocol, "targetPort": PORT} for name, protocol in PORTS]
+    ports: list[kinds.ServicePort] = [{"name": name, "port": PORT, "protocol": protocol, "targetPort": PORT} for name, protocol in PORTS]
     labels = {"k8s-app": NAME, "kubernetes.io/name": "CoreDNS", "kubernetes.io/cluster-service": "true"}
     address = cluster_dns_ip(cidr)
-    spec = {"type": "ClusterIP", "clusterIP": address, "clusterIPs": [address], "internalTrafficPolicy": "Local", "ports": ports}
-    metadata = {"name": NAME, "namespace": NAMESPACE, "labels": labels}
+    spec: kinds.ServiceSpec = {
+        "type": "ClusterIP",
+        "clusterIP": address,
+        "clusterIPs": [address],
+        "internalTrafficPolicy": "Local",
+        "ports": ports,
+    }
+    metadata: kinds.ObjectMeta = {"name": NAME, "namespace": NAMESPACE, "labels": labels}
     return {"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec}
 
 
@@ -149,7 +156,7 @@ def slice_name(node: str) -> str:
     return f"{NAME}-{node}"
 
 
-def endpoint_slice(node: Object, address: str, port: int, role: EndpointRole = EndpointRole.READY) -> Object:
+def endpoint_slice(node: kinds.Node, address: str, port: int, role: EndpointRole = EndpointRole.READY) -> kinds.EndpointSlice:
     """Return the EndpointSlice that says where a node's DNS server listens.
 
     Args:
@@ -159,7 +166,7 @@ def endpoint_slice(node: Object, address: str, port: int, role: EndpointRole = E
         role: The server's role, which determines its endpoint's conditions.
     """
     name = name_of(node)
-    metadata = {
+    metadata: kinds.ObjectMeta = {
         "name": slice_name(name),
         "namespace": NAMESPACE,
         "labels": {SERVICE_NAME: NAME, MANAGED_BY: SLICE_MANAGER},

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any, TypeVar
 
+from .kinds import CSIDriverSpec, PolicyRule
 from .needs import Need
 from .objects import Object
 from .shapes import Shape
@@ -141,9 +142,9 @@ class Declaration:
 
     parameters: Sequence[Parameter] = ()
     meaning: str = ""
-    server_rules: Sequence[Object] = ()
-    node_rules: Sequence[Object] = ()
-    csi_driver: Object = field(default_factory=dict)
+    server_rules: Sequence[PolicyRule] = ()
+    node_rules: Sequence[PolicyRule] = ()
+    csi_driver: CSIDriverSpec = field(default_factory=CSIDriverSpec)
     initializes_nodes: bool = False
     filters_pods: bool = False
     lab_defaults: Object = field(default_factory=dict)

@@ -8,7 +8,8 @@ from dataclasses import dataclass
 from ipaddress import ip_network
 from typing import NoReturn
 
-from .objects import Object, annotation_of, name_of, spec_of
+from .kinds import Node, NodeSpec
+from .objects import Object, annotation_of, name_of
 
 STANDBY_RANGES = "moorings.dev/standby-pod-ranges"
 """Node annotation: ranges that are routed to the node beside spec.podCIDRs, but give new pods no address; separated by commas."""
@@ -65,7 +66,7 @@ class ClusterRanges:
         earlier = [each for each in self.retired_at(now) if each.cidr not in left and not is_within(each.cidr, pods)]
         return (*earlier, *(RetiredRange(cidr, int(now) + RETIRED_SECONDS) for cidr in left))
 
-    def lacking_versions(self, node: Object) -> list[int]:
+    def lacking_versions(self, node: Node | Object) -> list[int]:
         """Return the IP versions in which a Node has yet to get its offered range."""
         if not assigned_ranges(node) or (self.offered_to and name_of(node) not in self.offered_to):
             return []
@@ -129,19 +130,19 @@ class _Follower:
     is_current: bool = False
 
 
-def assigned_ranges(node: Object) -> list[str]:
+def assigned_ranges(node: Node | Object) -> list[str]:
     """Return the ranges from which a Node's spec has new pods get their addresses."""
-    spec = spec_of(node)
+    spec: NodeSpec = node.get("spec") or {}
     return list(spec.get("podCIDRs") or filter(None, [spec.get("podCIDR")]))
 
 
-def standby_ranges(node: Object) -> list[str]:
+def standby_ranges(node: Node | Object) -> list[str]:
     """Return the valid ranges of a Node's annotation STANDBY_RANGES. A Node without assigned ranges has none."""
     listed = annotation_of(node, STANDBY_RANGES) if "metadata" in node else ""
     return list(filter(_is_range, listed.split(","))) if listed and assigned_ranges(node) else []
 
 
-def routed_ranges(node: Object) -> list[str]:
+def routed_ranges(node: Node | Object) -> list[str]:
     """Return all ranges that have to be routed to a Node, the assigned ones first."""
     return [*assigned_ranges(node), *standby_ranges(node)]
 

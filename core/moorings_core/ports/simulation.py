@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from .kinds import Node
 from .objects import Object, labels_of
 
 SIMULATED = "moorings.dev/simulated"
@@ -16,7 +17,7 @@ WITH_ENDPOINTS = "moorings.dev/simulated-endpoints"
 """Service annotation, "true": pods on simulated nodes are its endpoints, though they answer nothing."""
 
 
-def is_simulated(node: Object) -> bool:
+def is_simulated(node: Node | Object) -> bool:
     """Whether a Node has no machine behind it."""
     return SIMULATED in labels_of(node)
 

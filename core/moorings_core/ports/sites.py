@@ -1,5 +1,6 @@
 """A site is a group of nodes that reach each other by their InternalIPs. The main site has the cloud's machines, and no name."""
 
+from .kinds import Node
 from .objects import Object, annotation_of, labels_of
 from .simulation import REAL_NODES
 
@@ -23,16 +24,16 @@ PING_SECONDS = 10.0
 """How often an agent pings an idle tunnel, which also keeps its mapping in the NAT."""
 
 
-def nat_address(node: Object) -> str:
+def nat_address(node: Node | Object) -> str:
     """Return the public address of a node behind NAT, "" for any other."""
     return annotation_of(node, BEHIND_NAT)
 
 
-def has_site_label(node: Object) -> bool:
+def has_site_label(node: Node | Object) -> bool:
     """Whether a node is declared to be outside of the main site."""
     return SITE in labels_of(node)
 
 
-def site_of(node: Object) -> str:
+def site_of(node: Node | Object) -> str:
     """Return a node's site, "" for the main one. Without a label, the nodes behind one public address are a site."""
     return str(labels_of(node).get(SITE) or nat_address(node))

@@ -12,6 +12,7 @@ from typing import Any, Protocol, runtime_checkable
 from .backend import Component
 from .client import Client
 from .cluster import ClusterConfig
+from .kinds import CSIDriver
 from .objects import Object, annotations_of
 
 SIDECARS = "storage.moorings.dev/sidecars"
@@ -54,6 +55,6 @@ class ControlledFromServer(Protocol):
         """
 
 
-def is_controlled_by_server(csi_driver: Object) -> bool:
+def is_controlled_by_server(csi_driver: CSIDriver | Object) -> bool:
     """Whether a CSIDriver says that the server does the controller's work."""
     return IN_SERVER.items() <= annotations_of(csi_driver).items()

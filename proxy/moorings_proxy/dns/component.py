@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import zip_longest
 from pathlib import Path
 from socket import AF_INET, AF_INET6, SO_REUSEADDR, SOCK_STREAM, SOL_SOCKET, socket
-from typing import Any
+from typing import Any, cast
 
 from moorings_core.base import dns_answers
 from moorings_core.base.addresses import Network
@@ -26,8 +26,9 @@ from moorings_core.ports import dns
 from moorings_core.ports.cluster import DnsConfig
 from moorings_core.ports.dns import NAME, NAMESPACE, SERVICE_NAME, EndpointRole, Question, Responder, cluster_dns_ip, service
 from moorings_core.ports.errors import AlreadyExists, ApiError, NotFound
+from moorings_core.ports.kinds import EndpointSlice, Node, Service
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.objects import Object, labels_of, namespace_of, owner_references_of, resource_version_of, spec_of
+from moorings_core.ports.objects import labels_of, namespace_of, owner_references_of, resource_version_of, spec_of
 
 from . import trimmed_objects, wire
 from .acl import ClientAcl, OpenSocket
@@ -38,7 +39,7 @@ from .server import Server
 from .service_records import Zone
 from .standby.agent_side import Standby
 from .standby.saved_state import Settings
-from .trimmed_objects import cluster_ips, endpoint_addresses, service_of
+from .trimmed_objects import Source, cluster_ips, endpoint_addresses, service_of
 from .upstreams import ResolvConf
 
 log = get_logger(__name__)
@@ -53,18 +54,18 @@ METRICS_PORT = 9153
 class InformerCluster:
     """Looks up what the zone needs in two informers."""
 
-    def __init__(self, services: Informer, slices: Informer) -> None:
+    def __init__(self, services: Informer[Service], slices: Informer[EndpointSlice]) -> None:
         self._services, self._slices = services, slices
         services.add_index("namespace", lambda obj: [namespace_of(obj)])
         services.add_index("address", cluster_ips)
         slices.add_index("service", service_of)
         slices.add_index("address", endpoint_addresses)
 
-    def service(self, namespace: str, name: str) -> Object | None:
+    def service(self, namespace: str, name: str) -> Service | None:
         """Return a Service."""
         return self._services.get(name, namespace)
 
-    def slices(self, namespace: str, name: str) -> Iterable[Object]:
+    def slices(self, namespace: str, name: str) -> Iterable[EndpointSlice]:
         """Return the EndpointSlices of a Service."""
         return self._slices.by_index("service", f"{namespace}/{name}")
 
@@ -72,7 +73,7 @@ class InformerCluster:
         """Whether a namespace has services."""
         return bool(self._services.by_index("namespace", name))
 
-    def by_address(self, address: str) -> Iterable[tuple[Object | None, Object | None]]:
+    def by_address(self, address: str) -> Iterable[tuple[Service | None, EndpointSlice | None]]:
         """Return what has an address."""
         yield from ((service, None) for service in self._services.by_index("address", address))
         yield from ((None, piece) for piece in self._slices.by_index("address", address))
@@ -233,10 +234,10 @@ class _Run:
             watched_clients=sorted(dns_answers.listeners),
         )
 
-    def _records(self) -> list[Object]:
+    def _records(self) -> list[Source]:
         return [*self._services.items.values(), *filter(self._affects_answers, self._slices.items.values())]
 
-    def _affects_answers(self, obj: Object) -> bool:
+    def _affects_answers(self, obj: Source) -> bool:
         """Services do. Of the slices, those of headless Services have records, and those of kube-dns tell which clients are nodes."""
         if "spec" in obj:
             return True
@@ -264,11 +265,11 @@ class _Run:
         """Whether a node publishes itself by an address."""
         return any(service_of(piece) == [f"{NAMESPACE}/{NAME}"] for piece in self._slices.by_index("address", address))
 
-    async def _node(self) -> Object:
+    async def _node(self) -> Node:
         """Return the Node. Its pods may ask also where their ranges are others than the cluster file's: `allocateNodeCIDRs: false`."""
-        node = await self._context.client.get(NODES, self._context.name)
+        node = cast("Node", await self._context.client.get(NODES, self._context.name))
         for clients in (self._clients, self._readers):
-            clients.add(spec_of(node).get("podCIDRs") or ())
+            clients.add(node.get("spec", {}).get("podCIDRs") or ())
         return node
 
     def _metrics(self) -> bytes:
@@ -286,11 +287,13 @@ class _Run:
         lines = (f"# HELP {each.name} {each.help}\n# TYPE {each.name} {each.kind}\n{each.name} {each.value}\n" for each in samples)
         return "".join(lines).encode()
 
-    def _changed(self, old: Object | None, new: Object | None) -> None:
+    def _changed(self, old: Source | None, new: Source | None) -> None:
         self._resolver.changed()
         if self._standby and any(self._affects_answers(obj) for obj in (old, new) if obj):
             self._standby.records_changed.set()
-        metadata = (new or old or {})["metadata"]
+        changed = new or old
+        assert changed is not None
+        metadata = changed["metadata"]
         if metadata.get("namespace") == NAMESPACE and metadata["name"] in (NAME, self._slice_name):
             self._woken.set()
         if metadata.get("namespace") == NAMESPACE and metadata["name"].startswith(f"{NAME}-"):
@@ -322,7 +325,7 @@ class _Run:
     async def _ensure_service(self) -> None:
         if self._services.get(NAME, NAMESPACE) is None:
             with contextlib.suppress(AlreadyExists):
-                await self._context.client.create(SERVICES, service(self._context.config.services.cidrs[0]))
+                await self._context.client.create(SERVICES, dict(service(self._context.config.services.cidrs[0])))
 
     async def _ensure_slice(self, port: int) -> None:
         node = await self._node()
@@ -331,23 +334,23 @@ class _Run:
         have = self._slices.get(self._slice_name, NAMESPACE)
         if have is None:
             with contextlib.suppress(AlreadyExists):
-                await self._context.client.create(ENDPOINT_SLICES, wanted)
-        elif any(have.get(part) != wanted[part] for part in ("endpoints", "ports", "addressType")) or _foreign(have, wanted):
+                await self._context.client.create(ENDPOINT_SLICES, dict(wanted))
+        elif any(have.get(part) != wanted.get(part) for part in ("endpoints", "ports", "addressType")) or _foreign(have, wanted):
             # addressType can't be changed, and a slice of an earlier Node of this name is about to be collected.
             if have.get("addressType") != wanted["addressType"] or _foreign(have, wanted):
                 with contextlib.suppress(NotFound):
                     await self._context.client.delete(ENDPOINT_SLICES, self._slice_name, NAMESPACE)
-                await self._context.client.create(ENDPOINT_SLICES, wanted)
+                await self._context.client.create(ENDPOINT_SLICES, dict(wanted))
             else:
                 wanted["metadata"]["resourceVersion"] = resource_version_of(have)
-                await self._context.client.update(ENDPOINT_SLICES, wanted)
+                await self._context.client.update(ENDPOINT_SLICES, dict(wanted))
 
 
 def _networks(cidrs: Iterable[str]) -> list[Network]:
     return [ipaddress.ip_network(cidr, strict=False) for cidr in cidrs]
 
 
-def _foreign(have: Object, wanted: Object) -> bool:
+def _foreign(have: EndpointSlice, wanted: EndpointSlice) -> bool:
     owners = {o.get("uid") for o in owner_references_of(have)}
     return wanted["metadata"]["ownerReferences"][0]["uid"] not in owners
 

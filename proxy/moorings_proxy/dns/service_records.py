@@ -11,7 +11,7 @@ from socket import AF_INET, AF_INET6, inet_pton
 from typing import Protocol
 
 from moorings_core.ports import dns
-from moorings_core.ports.objects import Object
+from moorings_core.ports.kinds import DiscoveryV1EndpointPort, Endpoint, EndpointSlice, Service, ServiceSpec
 
 from . import wire
 from .trimmed_objects import cluster_ips
@@ -31,16 +31,16 @@ REVERSE = (".in-addr.arpa", ".ip6.arpa")
 class Cluster(Protocol):
     """Where objects are looked up."""
 
-    def service(self, namespace: str, name: str) -> Object | None:
+    def service(self, namespace: str, name: str) -> Service | None:
         """Return a Service."""
 
-    def slices(self, namespace: str, name: str) -> Iterable[Object]:
+    def slices(self, namespace: str, name: str) -> Iterable[EndpointSlice]:
         """Return the EndpointSlices of a Service."""
 
     def has_namespace(self, name: str) -> bool:
         """Whether a namespace has services."""
 
-    def by_address(self, address: str) -> Iterable[tuple[Object | None, Object | None]]:
+    def by_address(self, address: str) -> Iterable[tuple[Service | None, EndpointSlice | None]]:
         """Return (Service, None) for a ClusterIP and (None, EndpointSlice) for an endpoint's address."""
 
 
@@ -120,7 +120,7 @@ class Zone:
             return self._virtual(name, root, service, front, kind)
         return self._headless(name, root, list(self.cluster.slices(namespace, labels[-2])), front, kind)
 
-    def _external_name(self, name: str, spec: Object, kind: int) -> LookupResult:
+    def _external_name(self, name: str, spec: ServiceSpec, kind: int) -> LookupResult:
         """Follow an ExternalName, and those that it names, until it leaves the zone. A circle ends without addresses."""
         aliases: list[Record] = []
         names = {name}
@@ -141,13 +141,13 @@ class Zone:
             else LookupResult(answers=aliases, alias=target)
         )
 
-    def _alias(self, name: str) -> Object | None:
+    def _alias(self, name: str) -> ServiceSpec | None:
         """Return the spec of the ExternalName that has a name."""
         labels = name.removesuffix(f".svc.{self.domain}").split(".")
         service = self.cluster.service(labels[1], labels[0]) if len(labels) == 2 and name.endswith(f".svc.{self.domain}") else None
         return service["spec"] if service and service["spec"].get("type") == "ExternalName" else None
 
-    def _virtual(self, name: str, root: str, service: Object, front: list[str], kind: int) -> LookupResult:
+    def _virtual(self, name: str, root: str, service: Service, front: list[str], kind: int) -> LookupResult:
         addresses = _addresses(root, cluster_ips(service))
         if not front:
             return LookupResult(answers=_of(kind, addresses))
@@ -161,7 +161,7 @@ class Zone:
             return LookupResult(answers=_of(kind, found), additional=addresses if kind == SRV else ())
         return _empty_protocol(front, (p.get("protocol", "TCP") for p in ports))
 
-    def _headless(self, name: str, root: str, slices: Sequence[Object], front: list[str], kind: int) -> LookupResult:
+    def _headless(self, name: str, root: str, slices: Sequence[EndpointSlice], front: list[str], kind: int) -> LookupResult:
         if not front:
             addresses = dict.fromkeys(address for _, endpoint in _ready(slices) for address in endpoint.get("addresses") or ())
             return LookupResult(answers=_of(kind, _addresses(name, addresses))) if addresses else LookupResult(NXDOMAIN)
@@ -216,7 +216,7 @@ class Zone:
             return LookupResult(answers=_of(kind, [Record(name, PTR, TTL, wire.pack_name(n)) for n in sorted(set(names))]))
         return LookupResult(NXDOMAIN) if ours else None
 
-    def _endpoint_names(self, piece: Object, address: str) -> list[str]:
+    def _endpoint_names(self, piece: EndpointSlice, address: str) -> list[str]:
         """Return the names of an endpoint under its service, when that is headless."""
         metadata = piece["metadata"]
         service_name = (metadata.get("labels") or {}).get(dns.SERVICE_NAME, "")
@@ -229,12 +229,12 @@ class Zone:
         return [f"{host}.{root}" for host, a, _ in _hosts([piece]) if a == address]
 
 
-def _lists_own_pods(service: Object, piece: Object) -> bool:
+def _lists_own_pods(service: Service, piece: EndpointSlice) -> bool:
     """Whether the controller keeps a slice up to date. The API server guards its label: api/admission/controller_slices.py."""
     return bool(service["spec"].get("selector")) and piece["metadata"]["labels"].get(dns.MANAGED_BY) == dns.SLICE_CONTROLLER
 
 
-def _hosts(slices: Iterable[Object]) -> Iterator[tuple[str, str, Sequence[Object]]]:
+def _hosts(slices: Iterable[EndpointSlice]) -> Iterator[tuple[str, str, Sequence[DiscoveryV1EndpointPort]]]:
     """Yield (host label, address, ports) of every ready endpoint."""
     for piece, endpoint in _ready(slices):
         for address in endpoint.get("addresses") or ():
@@ -242,7 +242,7 @@ def _hosts(slices: Iterable[Object]) -> Iterator[tuple[str, str, Sequence[Object
             yield str(host).lower(), address, piece.get("ports") or ()
 
 
-def _ready(slices: Iterable[Object]) -> Iterator[tuple[Object, Object]]:
+def _ready(slices: Iterable[EndpointSlice]) -> Iterator[tuple[EndpointSlice, Endpoint]]:
     """Yield (slice, endpoint) of every ready endpoint that has addresses."""
     for piece in slices:
         if piece.get("addressType") == "FQDN":

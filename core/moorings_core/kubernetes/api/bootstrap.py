@@ -63,7 +63,7 @@ def storage_objects(storage: StorageConfig) -> list[tuple[Resource, Object]]:
     driver = str(parameters.get("driver") or f"{storage.backend}.csi.moorings.dev")
     declared = declaration("storage", storage.backend)
     of_class = ("fsType", "thin") if declared is None else [each.name for each in declared.parameters if each.in_class]
-    csi_driver = _csi_driver(driver, parameters, declared.csi_driver if declared else {})
+    csi_driver = _csi_driver(driver, parameters, dict(declared.csi_driver) if declared else {})
     if declared and declared.controller_in_server and ("driver" not in parameters or declared.takes_driver_name):
         csi_driver["metadata"]["annotations"] = dict(IN_SERVER)
     storage_class = _storage_class(storage.name, driver, storage.default, parameters, of_class)

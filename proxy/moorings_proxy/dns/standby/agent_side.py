@@ -16,7 +16,7 @@ from moorings_core.base.dns_answers import DnsAnswer
 from moorings_core.base.log import get_logger
 from moorings_core.base.supervise import run_all
 from moorings_core.ports.dns import MAX_TTL
-from moorings_core.ports.objects import Object
+from moorings_proxy.dns.trimmed_objects import Source
 
 from . import saved_state
 from .saved_state import Settings
@@ -34,7 +34,7 @@ RECORDS_PER_SECOND = 2000
 class Standby:
     """Its failures are reported as the node's problems, and never end the agent's own server."""
 
-    def __init__(self, run: Path, settings: Callable[[], Settings], records: Callable[[], list[Object]]) -> None:
+    def __init__(self, run: Path, settings: Callable[[], Settings], records: Callable[[], list[Source]]) -> None:
         self._run = run
         self._directory = run / dns_standby.DIRECTORY
         self._settings = settings

@@ -16,14 +16,15 @@ from moorings_core.base import dns_answers
 from moorings_core.base.dns_answers import DnsAnswer
 from moorings_core.base.log import get_logger, setup_logging
 from moorings_core.ports import dns
-from moorings_core.ports.objects import Key, Object, key_of
+from moorings_core.ports.kinds import EndpointSlice, Service
+from moorings_core.ports.objects import Key, key_of
 from moorings_proxy.dns.acl import ClientAcl
 from moorings_proxy.dns.custom_names import CustomNames
 from moorings_proxy.dns.forward import Forwarder
 from moorings_proxy.dns.resolver import Resolver
 from moorings_proxy.dns.server import Server
 from moorings_proxy.dns.service_records import Zone
-from moorings_proxy.dns.trimmed_objects import cluster_ips, endpoint_addresses, service_of
+from moorings_proxy.dns.trimmed_objects import Source, cluster_ips, endpoint_addresses, is_service, is_slice, service_of
 
 from . import saved_state
 from .saved_state import Settings
@@ -35,25 +36,25 @@ MAX_NOTED_ANSWERS = 4096
 class SavedCluster:
     """A `service_records.Cluster` that never changes."""
 
-    def __init__(self, objects: Sequence[Object]) -> None:
-        self._services = {key_of(obj): obj for obj in objects if "spec" in obj}
+    def __init__(self, objects: Sequence[Source]) -> None:
+        self._services = {key_of(obj): obj for obj in filter(is_service, objects)}
         self._namespaces = {key.namespace for key in self._services}
-        self._slices: dict[str, list[Object]] = {}
-        self._holders: dict[str, list[tuple[Object | None, Object | None]]] = {}
+        self._slices: dict[str, list[EndpointSlice]] = {}
+        self._holders: dict[str, list[tuple[Service | None, EndpointSlice | None]]] = {}
         for service in self._services.values():
             for address in cluster_ips(service):
                 self._holders.setdefault(address, []).append((service, None))
-        for piece in (obj for obj in objects if "spec" not in obj):
+        for piece in filter(is_slice, objects):
             for name in service_of(piece):
                 self._slices.setdefault(name, []).append(piece)
             for address in endpoint_addresses(piece):
                 self._holders.setdefault(address, []).append((None, piece))
 
-    def service(self, namespace: str, name: str) -> Object | None:
+    def service(self, namespace: str, name: str) -> Service | None:
         """Return a Service."""
         return self._services.get(Key(namespace, name))
 
-    def slices(self, namespace: str, name: str) -> Iterable[Object]:
+    def slices(self, namespace: str, name: str) -> Iterable[EndpointSlice]:
         """Return the EndpointSlices of a Service."""
         return self._slices.get(f"{namespace}/{name}", ())
 
@@ -61,7 +62,7 @@ class SavedCluster:
         """Whether a namespace has Services."""
         return name in self._namespaces
 
-    def by_address(self, address: str) -> Iterable[tuple[Object | None, Object | None]]:
+    def by_address(self, address: str) -> Iterable[tuple[Service | None, EndpointSlice | None]]:
         """Return what has an address."""
         return self._holders.get(address, ())
 
