@@ -6,8 +6,6 @@ from typing import Any
 from moorings_core.ports.errors import MooringsError
 
 INCOMPATIBLE = 1
-UNSUPPORTED_FIELD = 2
-UNKNOWN_CONTAINER = 3
 BAD_ENVIRONMENT = 4
 IO_FAILURE = 5
 DECODE_FAILURE = 6

@@ -5,13 +5,13 @@ the transport to other nodes, and NetworkPolicy.
 """
 
 import asyncio
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from ipaddress import ip_network
 from pathlib import Path
 
 from moorings_core.base.log import get_logger
+from moorings_core.base.polling import is_set_within
 from moorings_core.base.supervise import supervise
 from moorings_core.client.http import HttpClient
 from moorings_core.kernel import nftables, rtnetlink
@@ -80,9 +80,7 @@ async def serve(options: Options) -> None:
             tasks.create_task(_listen(monitor, changed))
             tasks.create_task(_listen_to_rules(rules, changed))
             while True:
-                with suppress(TimeoutError):
-                    async with asyncio.timeout(PERIOD):
-                        await changed.wait()
+                await is_set_within(changed, PERIOD)
                 changed.clear()
                 try:
                     await _keep(options, network, masquerade)

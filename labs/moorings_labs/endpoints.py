@@ -11,7 +11,6 @@ Devices and the names of pods need no API server.
 """
 
 import os
-import re
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import dataclass
@@ -35,8 +34,6 @@ from .node import node_processes, sandboxes
 from .topology.model import Device, Topology
 
 MAX_TEXT = 1024
-POD = re.compile(r"(?:(?P<namespace>[a-z0-9-]+)/)?pods?/(?P<rest>.+)")
-SELECTOR_SIGNS = name_grammar.SELECTOR_SIGNS
 RESOURCES = {
     "deploy": resources.DEPLOYMENTS,
     "sts": resources.STATEFUL_SETS,

@@ -20,7 +20,7 @@ FLAG = "next(p for p in {}.params if p.name == '{}')".format
 APPENDED = [
     ("trace_generator:: can't be imported", "core/moorings_core/capacity/trace_generator.py", "from moorings_core import absent"),
     ("traffic:Traffic: can't be imported", "labs/moorings_labs/instruments/loads/traffic.py", "del Traffic"),
-    ("moorings_cni.backend:Backend.__call__: removed", "cni/moorings_cni/backend.py", "del Backend.__call__"),
+    ("moorings_cni.backend:Backend.transport: removed", "cni/moorings_cni/backend.py", "del Backend.transport"),
     ("moorings_testing.builders:pod: parameter was removed: name", BUILDERS, "def pod(): ..."),
     ("moorings_testing.builders:node: kind was 'function', is 'value'", BUILDERS, "node = 1"),
     ("Cluster.pod_ip: removed", CLUSTER, "del Cluster.pod_ip"),

@@ -18,6 +18,7 @@ from typing import Any
 
 from moorings_core.base import problems
 from moorings_core.base.log import get_logger
+from moorings_core.base.polling import is_set_within
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.network.bird import daemon
@@ -219,9 +220,7 @@ class BgpAnnouncer:
                 log.error("announcing load balancer addresses by BGP failed, retrying", error=str(error), retry=RETRY)
                 problems.report("cloud", f"load balancer addresses are not announced by BGP: {error}", topic="bgp")
                 wait = RETRY
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(wait):
-                    await self._woken.wait()
+            await is_set_within(self._woken, wait)
             await asyncio.sleep(COALESCE)
 
     def _apply(self) -> None:

@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable, Collection, Sequence
 
 from moorings_core.base.log import get_logger
+from moorings_core.base.polling import is_set_within
 from moorings_core.kernel.rtnetlink import Link
 
 from .announcements import EVERY, Announcements
@@ -121,9 +122,7 @@ class Layer2:
                 group_.create_task(self._handover.closed_flows.run())
                 while True:
                     self._turn(announcer, beats, time.monotonic())
-                    with contextlib.suppress(TimeoutError):
-                        async with asyncio.timeout(self.ownership.wait(time.monotonic())):
-                            await self._woken.wait()
+                    await is_set_within(self._woken, self.ownership.wait(time.monotonic()))
                     self._woken.clear()
 
     def _turn(self, announcer: LinkAnnouncer, beats: HeartbeatSocket, now: float) -> None:

@@ -4,7 +4,6 @@ Every link has its own election, so a node that lacks a link never holds an addr
 """
 
 import asyncio
-import contextlib
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
@@ -12,6 +11,7 @@ from ipaddress import IPv4Interface, IPv6Interface
 
 from moorings_core.base import problems
 from moorings_core.base.log import RepeatFilter, get_logger
+from moorings_core.base.polling import is_set_within
 from moorings_core.base.supervise import in_own_task
 from moorings_core.kernel import rtnetlink
 from moorings_core.kernel.rtnetlink import Link
@@ -180,9 +180,7 @@ class Links:
                 links = await asyncio.to_thread(read_links, self._own, self._netns) if self._wanted else None
                 if is_due or links != self._links:
                     await self._reconcile(links, group, key)
-                with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(None if links is None else SCAN_SECONDS):
-                        await self._woken.wait()
+                await is_set_within(self._woken, None if links is None else SCAN_SECONDS)
 
     async def _reconcile(self, links: dict[str, HostLink] | None, group: asyncio.TaskGroup, key: bytes) -> None:
         current = links or {}

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
-from contextlib import suppress
 from itertools import islice
 from typing import TYPE_CHECKING
 
 from moorings_core.base.addresses import parse_address
 from moorings_core.base.log import get_logger
+from moorings_core.base.polling import is_set_within
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, NODES, SERVICES
 from moorings_core.config import cluster_map
@@ -111,9 +111,7 @@ class Speaker:
 
     async def _run_bgp(self) -> None:
         """After a slow restart the Node is not Ready until the agent has reported, although its traffic has flowed all the time."""
-        with suppress(TimeoutError):
-            async with asyncio.timeout(READY_SECONDS):
-                await self._has_been_ready.wait()
+        await is_set_within(self._has_been_ready, READY_SECONDS)
         self._recheck()  # bird's first configuration must not lack routes that it already has
         await self._bgp.run()
 

@@ -3,11 +3,11 @@
 import asyncio
 import time
 from collections.abc import AsyncIterator, Sequence
-from contextlib import suppress
 
 from moorings_cni.ipam import Ipam
 from moorings_cni.network_policy.nftables_enforcer import PolicyEnforcer
 from moorings_core.base.log import get_logger
+from moorings_core.base.polling import is_set_within
 from moorings_core.base.supervise import in_own_task
 from moorings_core.client.flows import sources
 from moorings_core.client.flows.reader import encode, timestamp
@@ -46,9 +46,7 @@ class Reader:
 
     async def take(self, node: str) -> bytes:
         """Return the next lines, or a heartbeat."""
-        with suppress(TimeoutError):
-            async with asyncio.timeout(HEARTBEAT_SECONDS):
-                await self.wake.wait()
+        await is_set_within(self.wake, HEARTBEAT_SECONDS)
         self.wake.clear()
         if self._overflow:
             self._lines.append(encode(LeftOut(kind="LeftOut", time=timestamp(), node=node, count=self._overflow, cause="slow reader")))

@@ -6,6 +6,7 @@ from contextlib import suppress
 
 from moorings_core.base import problems
 from moorings_core.base.log import get_logger
+from moorings_core.base.polling import is_set_within
 from moorings_core.client.informer import Handler, Informer
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Forbidden, NotFound
@@ -91,9 +92,7 @@ class ClusterPolicyWatch:
                     continue
                 self._forget()
                 self._synced.set()
-                with suppress(TimeoutError):
-                    async with asyncio.timeout(PERIOD):
-                        await self._look.wait()
+                await is_set_within(self._look, PERIOD)
         finally:
             problems.clear(COMPONENT, TOPIC)
 

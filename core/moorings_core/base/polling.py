@@ -1,14 +1,17 @@
-"""Waits for conditions that send no event. Only `until_async` interrupts a check; elsewhere, one that can hang needs its own timeout."""
+"""Waits until something holds. Only `until_async` interrupts a check; elsewhere, one that can hang needs its own timeout."""
 
 from __future__ import annotations
 
 import time
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from typing import TYPE_CHECKING, Self, TypeVar
 
 from moorings_core.base.backoff import Backoff
 
 if TYPE_CHECKING:
+    import asyncio
+
     from moorings_core.base.patience import Deadline
 
 T = TypeVar("T")
@@ -98,3 +101,13 @@ async def until_async(
                 await asyncio.sleep(pause)
     except TimeoutError:
         raise failure() from None
+
+
+async def is_set_within(event: asyncio.Event, seconds: float | None) -> bool:
+    """Wait until an event is set or the time is over, and return whether it is set. None waits without a limit."""
+    import asyncio
+
+    with suppress(TimeoutError):
+        async with asyncio.timeout(seconds):
+            await event.wait()
+    return event.is_set()

@@ -12,6 +12,7 @@ from functools import partial
 
 from moorings_core.base import problems
 from moorings_core.base.log import get_logger
+from moorings_core.base.polling import is_set_within
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import NODES
 from moorings_core.client.shared_informer import SharedInformer
@@ -175,9 +176,7 @@ class TransportKeeper:
             await asyncio.sleep(CALM)
 
     async def _next(self) -> None:
-        with suppress(TimeoutError):
-            async with asyncio.timeout(self._until_comparison()):
-                await self._wake.wait()
+        await is_set_within(self._wake, self._until_comparison())
         self._wake.clear()
 
     def _until_comparison(self) -> float:

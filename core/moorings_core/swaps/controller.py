@@ -9,6 +9,7 @@ from collections.abc import Hashable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 
+from moorings_core.base.polling import is_set_within
 from moorings_core.base.supervise import ChangingComponents, Run, run_all
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.events import EventRecorder
@@ -66,9 +67,7 @@ class SwapController:
                 except (Conflict, NotFound):
                     await asyncio.sleep(0.1)  # a user has changed a swap since the list
                     continue
-                with suppress(TimeoutError):
-                    async with asyncio.timeout(DRY_RUN_SECONDS if self._has_dry_runs else None):
-                        await changed.wait()
+                await is_set_within(changed, DRY_RUN_SECONDS if self._has_dry_runs else None)
         finally:
             following.cancel()
             await leaders.keep({})

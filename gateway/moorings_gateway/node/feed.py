@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
 from functools import partial
 
+from moorings_core.base.polling import is_set_within
 from moorings_core.base.threads import run_to_completion
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import ENDPOINT_SLICES, SECRETS
@@ -55,9 +56,7 @@ class Feed:
                     if changes.frontends:
                         self.frontends = dict(self.table.frontends)
                     self._synced.notify_all()
-                with suppress(TimeoutError):
-                    async with asyncio.timeout(TICK_SECONDS):
-                        await self._wake.wait()
+                await is_set_within(self._wake, TICK_SECONDS)
 
     async def load(self) -> None:
         """Fill table and endpoints once."""

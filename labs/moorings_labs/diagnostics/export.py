@@ -46,7 +46,6 @@ RESOURCES = (
     PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES,
 )  # fmt: skip
 """Their files are named without the group, and are written even if empty"""
-API_SECONDS = objects.API_SECONDS
 CONTENTS = (
     "cluster.yaml",
     "status.json",

@@ -19,7 +19,6 @@ from .kind import Kind
 from .processes import FaultError, kill, process_of, programs, require_running, wait_until
 from .records import FaultRecord
 
-LIBRARIES = doctor.FAKETIME_PLACES
 COMMANDS = "exec"
 """Stands for the commands of `moorings exec` among a node's programs"""
 

@@ -18,15 +18,11 @@ from moorings_labs import endpoints
 from moorings_labs.lab import Lab
 from moorings_labs.topology.model import Topology
 
-from . import components, rule_text, wires
+from . import components, wires
 from .records import FaultRecord, Pod
 from .rule import Rule as Rule
 from .rule import address_matches
-from .rule_text import table_name
 from .wires import Wire
-
-NEIGHBOUR_DISCOVERY = (rule_text.ARP, rule_text.NDP)
-"""These pass: without its answers a one-way partition would close the other way, too, once the neighbour's entry has expired"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,12 +53,6 @@ def plan(lab: Lab, fault: FaultRecord) -> list[Rule]:
         if fault.kind == "partition" and fault.target_type == "node" and not (fault.options.one_way or fault.ports):
             rules += _claims(wire, topology.link(wire.link).end(fault.target).ips)
     return rules
-
-
-def render(fault: FaultRecord, family: str, rules: Sequence[Rule]) -> str:
-    """Return the transaction that gives one table these rules, and keeps its counter."""
-    table = f"{family} {table_name(fault)}"
-    return "\n".join([f"add table {table}", f"flush table {table}", rule_text.render(fault, family, rules)])
 
 
 def _between(lab: Lab, topology: Topology, fault: FaultRecord) -> Iterator[Rule]:

@@ -1,4 +1,4 @@
-"""Faults of a node's programs: kill, freeze, a truncated state file."""
+"""Faults of a node's programs: kill, and a truncated state file."""
 
 import os
 import signal
@@ -59,16 +59,6 @@ def kill(lab: Lab, node: str, program: str) -> None:
     pid = process_of(lab, node, program)
     send(pid, signal.SIGKILL)
     wait_until(lambda: node_processes.program_of(lab.layout, node, program) != pid, f"{program} of {node} has not exited")
-
-
-def freeze(lab: Lab, node: str, program: str) -> None:
-    """Stop a program, or without one the whole node with its pods. The node's kernel goes on: it forwards, and accepts connections."""
-    require_running(lab, node)
-    if program:
-        send(process_of(lab, node, program), signal.SIGSTOP)
-    else:
-        cgroups.freeze(lab.layout.cgroup, node)
-        wait_until(lambda: cgroups.is_frozen(lab.layout.cgroup, node), f"{node} is not frozen")
 
 
 def state_file(lab: Lab, node: str, file: str) -> Path:

@@ -90,7 +90,7 @@ class Finding:
         return VERDICTS[self.as_common().verdict]
 
     def as_common(self) -> findings.Finding:
-        """Return it as the result type of all commands. This class's own fields are a released interface."""
+        """Return it as the result type of all commands."""
         if not self.problem:
             return findings.Finding(self.name, "")
         verdict = Verdict.FAILED if self.needed else Verdict.WARNING

@@ -70,7 +70,6 @@ from .machine_watch import unless_cut_off, unless_refused
 from .storage_readiness import poll_seconds, wait_for_storage
 
 POLL_SECONDS = 0.05
-MAX_SERVER_EXITS = api_readiness.MAX_EXITS
 
 
 def check(text: str, source: str) -> ClusterConfig:

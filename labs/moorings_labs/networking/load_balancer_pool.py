@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from typing import Any
 
 import yaml
 
-from moorings_core.config import with_cloud
 from moorings_core.config.cluster_file import parse
 from moorings_core.config.parameters import declaration
 from moorings_core.config.yaml_reader import parse_document
@@ -51,9 +49,3 @@ def _for_gateway(tree: dict[str, Any], gateway: dict[str, Any]) -> dict[str, Any
         "cloud": tree.get("cloud") or {"backend": "metal"},
         "gateway": {**gateway, "parameters": defaults | (gateway.get("parameters") or {})},
     }
-
-
-def parameters_in(layout: Layout, backend: str, parameters: Mapping[str, object]) -> dict[str, object]:
-    """Return the parameters of a cloud in a lab, with a pool on the lab's subnet where `metal` is given none."""
-    cloud = yaml.safe_load(with_pools(with_cloud("", backend, parameters), layout))["cloud"]
-    return dict(cloud.get("parameters") or {})

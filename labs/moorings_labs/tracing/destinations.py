@@ -16,7 +16,6 @@ from .probe import PROTOCOLS, Probe
 MIN_SIZE = 80
 MAX_SIZE = 65000
 MAX_TIMEOUT = 60
-SERVICE = re.compile(r"(?:(?P<namespace>[a-z0-9-]+)/)?(?:svc|services?)/(?P<name>.+)")
 
 
 class BadProbe(LabError):

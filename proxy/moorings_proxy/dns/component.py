@@ -18,6 +18,7 @@ from moorings_core.base.addresses import Network
 from moorings_core.base.http.pages import PLAIN, listen
 from moorings_core.base.log import get_logger
 from moorings_core.base.monitoring.metrics import Metric
+from moorings_core.base.polling import is_set_within
 from moorings_core.base.values.dns_patterns import WILDCARD
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICES
@@ -318,9 +319,7 @@ class _Run:
             except (ApiError, OSError) as error:
                 log.warning("publishing the DNS server failed, retrying", error=str(error), retry=RETRY)
                 wait = RETRY
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(wait):
-                    await self._woken.wait()
+            await is_set_within(self._woken, wait)
 
     async def _ensure_service(self) -> None:
         if self._services.get(NAME, NAMESPACE) is None:

@@ -16,6 +16,7 @@ from typing import Any
 
 from moorings_core.base import release
 from moorings_core.base.log import get_logger
+from moorings_core.base.polling import is_set_within
 from moorings_core.client.resources import API_SERVER_LEASES, LEASES
 from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
@@ -84,9 +85,7 @@ class IdentityLease:
 
     async def wait(self, seconds: float) -> None:
         """Wait until the next renewal is due."""
-        with suppress(TimeoutError):
-            async with asyncio.timeout(seconds):
-                await self._changed.wait()
+        await is_set_within(self._changed, seconds)
 
     async def renew(self, period: float) -> None:
         """Renew or create it. period: seconds until the next time. Raises ApiError."""

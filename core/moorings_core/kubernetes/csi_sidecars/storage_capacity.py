@@ -11,6 +11,7 @@ from contextlib import suppress
 from moorings_core.base.backoff import Backoff
 from moorings_core.base.component_helpers.csi_names import CAPACITY_DRIVER, CAPACITY_MANAGER
 from moorings_core.base.log import get_logger
+from moorings_core.base.polling import is_set_within
 from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CSI_STORAGE_CAPACITIES
@@ -77,9 +78,7 @@ class CapacityController:
             failures = 0 if whole else failures + 1
             delay = REFRESH_SECONDS if whole else Backoff(RETRY_SECONDS, REFRESH_SECONDS / 2).delay(failures)
             for event, seconds in ((self._asked, delay), (self._urgent, SETTLE_SECONDS)):
-                with suppress(TimeoutError):
-                    async with asyncio.timeout(seconds):
-                        await event.wait()
+                await is_set_within(event, seconds)
             self._asked.clear()
             self._urgent.clear()
 

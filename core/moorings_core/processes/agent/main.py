@@ -185,11 +185,6 @@ def _show_logs(root: Path) -> None:
         log.warning("container logs are not seen in /var/log", error=str(error))
 
 
-async def read_config(client: Client) -> ClusterConfig:
-    """Return the cluster's configuration, as soon as the API gives it."""
-    return (await _read_cluster(client))[0]
-
-
 async def _read_cluster(client: Client) -> tuple[ClusterConfig, ClusterRanges | None]:
     waiting = RepeatFilter(log.info)
     while True:

@@ -3,9 +3,9 @@
 import asyncio
 import time
 from collections.abc import Sequence
-from contextlib import suppress
 
 from moorings_core.base.log import get_logger
+from moorings_core.base.polling import is_set_within
 from moorings_core.client.cloud_view import LEFT, addresses_by_cloud, is_left
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import SERVICES
@@ -42,9 +42,7 @@ class Departure:
                 if not served:
                     return
                 wait = await self._mark(served, time.monotonic())
-                with suppress(TimeoutError):
-                    async with asyncio.timeout(wait):
-                        await self._changed.wait()
+                await is_set_within(self._changed, wait)
                 await asyncio.sleep(COALESCE)
         finally:
             following.cancel()

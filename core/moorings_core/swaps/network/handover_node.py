@@ -6,11 +6,12 @@ and none starts until the runtime has read the new one. A file notes the result;
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Coroutine
-from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
+from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from dataclasses import replace
 from functools import partial
 
 from moorings_core.base import atomic_files, problems
+from moorings_core.base.polling import is_set_within
 from moorings_core.client.resources import NODES
 from moorings_core.config import backends
 from moorings_core.config.backend_calls import call_backend
@@ -89,9 +90,7 @@ class NodeNetwork:
             self._routing = _Slot(tasks)
             while True:
                 is_done = await self._follow(await follower.assignment())
-                with suppress(TimeoutError):
-                    async with asyncio.timeout(None if is_done else POLL_SECONDS):
-                        await follower.changed.wait()
+                await is_set_within(follower.changed, None if is_done else POLL_SECONDS)
 
     async def _follow(self, assignment: Assignment) -> bool:
         """Work on an assignment and report it; return whether nothing is left to wait for."""

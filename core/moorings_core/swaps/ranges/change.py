@@ -62,11 +62,6 @@ class RangeChange:
         return _beyond(self.wanted.services, self.present.services)
 
     @property
-    def former_services(self) -> list[str]:
-        """The present ranges of Services that go, in whole or in part."""
-        return _beyond(self.present.services, self.wanted.services)
-
-    @property
     def new_pod_versions(self) -> set[int]:
         """The IP versions that pods gain."""
         return set(versions_of(self.wanted.pods)) - set(versions_of(self.present.pods))

@@ -7,14 +7,14 @@ from typing import Any
 
 from moorings_core.base.command_errors import BadArgument
 from moorings_core.base.terminal.progress import say
-from moorings_core.client.resources import CONFIG_MAPS, STORAGE_CLASSES, VOLUME_MOVES
+from moorings_core.client.resources import CONFIG_MAPS, STORAGE_CLASSES
 from moorings_core.config import load_text
 from moorings_core.config.backends import UnknownBackend, installed
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.config.parameters import ignored, problems, uses
 from moorings_core.config.storage_choice import drivers, kept_drivers
 from moorings_core.ports.client import Client
-from moorings_core.ports.objects import Object, name_of, uid_of
+from moorings_core.ports.objects import name_of, uid_of
 from moorings_core.swaps import swapping
 from moorings_core.swaps.backend_swap import Options, Phase, Spec, Status, section_of, target_of
 from moorings_core.swaps.requests import create_swap, watch_swap
@@ -24,7 +24,6 @@ from moorings_core.volumes.planning.cluster_view import is_upstream, listed
 from moorings_core.volumes.planning.driver_set import NodeDriver
 from moorings_core.volumes.volume_moves import SWAP
 
-from .class_moves import claim_of
 from .drift import moves_have_begun
 
 
@@ -73,11 +72,6 @@ async def swap_class(client: Client, spec: Spec, report: swapping.Say, *, wait: 
                 f"\nthe operation continues in the cluster: `moorings volume moves` shows it, `kubectl delete backendswap {name}` undoes it"
             )
         raise
-
-
-async def moves_of(client: Client, swap: Object) -> list[Object]:
-    """Return the moves that a swap has created, in their order. Raises ApiError."""
-    return sorted(await listed(client, VOLUME_MOVES, labels=f"{SWAP}={uid_of(swap)}"), key=claim_of)
 
 
 def _is_queued(status: Status) -> bool:

@@ -7,6 +7,7 @@ import asyncio
 from contextlib import suppress
 
 from moorings_core.base.component_helpers.volume_marks import is_mover
+from moorings_core.base.polling import is_set_within
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import PODS
@@ -38,9 +39,7 @@ class DeadVolumes:
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(self._work.run())
             while True:
-                with suppress(TimeoutError):
-                    async with asyncio.timeout(LOOK_SECONDS):
-                        await self._mounter.met_dead_volume.wait()
+                await is_set_within(self._mounter.met_dead_volume, LOOK_SECONDS)
                 self._mounter.met_dead_volume.clear()
                 for published in await asyncio.to_thread(self._mounter.mounted):
                     if not published.inline:  # its data would go with the pod

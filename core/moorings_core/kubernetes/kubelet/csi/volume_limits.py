@@ -4,9 +4,9 @@ Source: the kubelet, csi_node_updater.go (KEP-4876).
 """
 
 import asyncio
-from contextlib import suppress
 
 from moorings_core.base.log import get_logger
+from moorings_core.base.polling import is_set_within
 from moorings_core.ports.errors import ApiError
 
 from .client import CsiError
@@ -33,9 +33,7 @@ class VolumeLimits:
         while True:
             self._changed.clear()
             wait = await self._look(asyncio.get_running_loop().time())
-            with suppress(TimeoutError):
-                async with asyncio.timeout(wait):
-                    await self._changed.wait()
+            await is_set_within(self._changed, wait)
 
     async def _look(self, now: float) -> float | None:
         """Ask the drivers whose time has come; return the seconds until the next one's, None where there is none."""

@@ -3,12 +3,12 @@
 import asyncio
 import time
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from datetime import datetime
 
 from moorings_core.base.component_helpers import reclaimed
 from moorings_core.base.component_helpers.reclaimed import is_reclaimed
 from moorings_core.base.log import get_logger
+from moorings_core.base.polling import is_set_within
 from moorings_core.base.values.quantity import canonical, to_int, to_milli
 from moorings_core.kubernetes.kubelet.container_spec import pod_resources
 from moorings_core.kubernetes.kubelet.pod_state import PodSettings
@@ -69,9 +69,7 @@ class OvercommitManager:
             except (RuntimeFailure, OSError) as error:
                 log.warning("measuring for over-commit failed, retrying", error=str(error))
             await asyncio.sleep(LEAST_SECONDS)
-            with suppress(TimeoutError):
-                async with asyncio.timeout(0 if self._offered is None else self._settings.timing.storage_look - LEAST_SECONDS):
-                    await self._pod_came.wait()
+            await is_set_within(self._pod_came, 0 if self._offered is None else self._settings.timing.storage_look - LEAST_SECONDS)
 
     async def _synchronize(self) -> None:
         if (reading := await self._meter.read()) is None or not self._pods.pods.has_synced:
