@@ -1,0 +1,1 @@
+{"storage": [{"name": "local", "backend": "image", "default": true, "parameters": {"fsType": "ext4"}}, {"name": "plain", "backend": "hostpath"}], "lab": {"nodes": [{"name": "server", "roles": ["server"]}, {"name": "node-1"}]}}
