@@ -1,4 +1,4 @@
-"""Faults of a node's programs: kill, freeze, a truncated state file."""
+"""Faults of a node's programs: kill, and a truncated state file."""
 
 import os
 import signal
@@ -6,7 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TypeVar
 
-from moorings_core.base.polling import poll
+from moorings_core.base.polling import until
 from moorings_core.base.terminal.plan_review import TEXT_PREVIEW, Preview
 from moorings_core.base.terminal.plans import Method, PlanStep
 from moorings_core.ports.losses import Loss, LossKind, ObjectName
@@ -48,9 +48,7 @@ def process_of(lab: Lab, node: str, program: str) -> int:
 
 def wait_until(condition: Callable[[], T], problem: str, timeout: float = WAIT_SECONDS) -> T:
     """Return the first true result of a condition. Raises LabTimeout."""
-    if found := poll(condition, timeout, POLL_SECONDS):
-        return found
-    raise LabTimeout(f"{problem} after {timeout:g}s")
+    return until(lambda: condition() or None, timeout, POLL_SECONDS, lambda: LabTimeout(f"{problem} after {timeout:g}s"))
 
 
 def kill(lab: Lab, node: str, program: str) -> None:
@@ -61,16 +59,6 @@ def kill(lab: Lab, node: str, program: str) -> None:
     pid = process_of(lab, node, program)
     send(pid, signal.SIGKILL)
     wait_until(lambda: node_processes.program_of(lab.layout, node, program) != pid, f"{program} of {node} has not exited")
-
-
-def freeze(lab: Lab, node: str, program: str) -> None:
-    """Stop a program, or without one the whole node with its pods. The node's kernel goes on: it forwards, and accepts connections."""
-    require_running(lab, node)
-    if program:
-        send(process_of(lab, node, program), signal.SIGSTOP)
-    else:
-        cgroups.freeze(lab.layout.cgroup, node)
-        wait_until(lambda: cgroups.is_frozen(lab.layout.cgroup, node), f"{node} is not frozen")
 
 
 def state_file(lab: Lab, node: str, file: str) -> Path:
