@@ -12,10 +12,12 @@ from moorings_core.base.terminal.output import printable
 from moorings_core.base.terminal.plan_review import announce_host
 from moorings_core.base.terminal.plans import Method, PlanStep
 from moorings_core.cli.cluster_options import (
-    LAB_ARGUMENT,
+    ALL_NAMESPACES,
     ChosenCluster,
-    Default,
-    choosing_cluster,
+    namespace_option,
+    unannounced,
+    with_cluster,
+    with_cluster_options,
 )
 from moorings_core.cli.options import (
     FROM_CLUSTER,
@@ -29,19 +31,8 @@ from moorings_core.cli.options import (
     with_dry_run,
 )
 
-KUBECONFIG = click.option(
-    "--kubeconfig",
-    type=click.Path(path_type=Path),
-    envvar="KUBECONFIG",
-    default=Path("~/.kube/config"),
-    show_default=True,
-    help="the cluster's kubeconfig",
-)
-
-
 PATH = click.Path(path_type=Path)
 FILE_OR_STDIN = click.Path(exists=True, dir_okay=False, allow_dash=True, path_type=Path)
-FLOWS_KUBECONFIG = click.option("--kubeconfig", type=PATH, help="the cluster's kubeconfig; default: $KUBECONFIG or ~/.kube/config")
 RUNTIME_SOCKET = Path("/run/containerd/containerd.sock")
 
 
@@ -170,11 +161,6 @@ def ranges(cidrs: tuple[str, ...]) -> tuple[str, ...]:
     return tuple(map(str, found))
 
 
-def _lab_first(cluster: ChosenCluster) -> ChosenCluster:
-    """In `policy trace` and `wireguard rotate-key` as released, --name overrides --kubeconfig."""
-    return cluster if cluster.lab is None else replace(cluster, kubeconfig_file=None)
-
-
 @click.group(cls=Group)
 def policy() -> None:
     """Show how NetworkPolicies and ClusterNetworkPolicies affect a connection, and suggest policies.
@@ -187,7 +173,7 @@ def policy() -> None:
 @click.argument("source")
 @click.argument("target")
 @click.argument("port")
-@click.option("-n", "--namespace", default="default", show_default=True, help="the namespace of pods that are named without a namespace")
+@namespace_option("the namespace of pods that are named without a namespace")
 @click.option(
     "--protocol",
     type=click.Choice(["TCP", "UDP", "SCTP"], case_sensitive=False),
@@ -197,14 +183,12 @@ def policy() -> None:
 )
 @click.option("--domain-name", metavar="NAME", default="", help="assume that SOURCE has resolved NAME to TARGET")
 @click.option("--via", metavar="NODE", help="the node at which an outside SOURCE arrives; default: every node that may get it")
-@LAB_ARGUMENT
-@choosing_cluster(Default.USER_KUBECONFIG, KUBECONFIG)
+@with_cluster
 @TEXT_OUTPUT
 def trace(
     source: str,
     target: str,
     port: str,
-    namespace: str,
     protocol: str,
     cluster: ChosenCluster,
     output: str,
@@ -225,8 +209,8 @@ def trace(
 
     from .network_policy.trace import run
 
-    kubeconfig = _lab_first(cluster).kubeconfig()
-    lines, allowed = asyncio.run(run(kubeconfig, Origin(source, namespace, via), target, protocol.upper(), port, domain_name))
+    origin = Origin(source, cluster.namespace, via)
+    lines, allowed = asyncio.run(run(cluster.kubeconfig(), origin, target, protocol.upper(), port, domain_name))
     if output == "json":
         click.echo(json.dumps({"allowed": allowed, "explanation": lines}, indent=2))
     else:
@@ -235,14 +219,13 @@ def trace(
 
 
 @policy.command()
-@click.option("-n", "--namespace", required=True, help="the namespace that gets the policies")
+@namespace_option("the namespace that gets the policies")
 @click.option("--for", "duration", default="", metavar="DURATION", show_default="1m", help="watch flows for this time, or until Ctrl-C")
 @click.option("-f", "--file", type=FILE_OR_STDIN, help="read saved `moorings flows -o json` instead; - is standard input")
 @click.option("--include-dropped", is_flag=True, help="also admit the flows that policies dropped")
 @click.option("--audit", is_flag=True, help="write the policies in audit mode, so that they drop nothing yet")
-@LAB_ARGUMENT
-@choosing_cluster(Default.USER_KUBECONFIG, FLOWS_KUBECONFIG)
-def suggest(namespace: str, duration: str, file: Path | None, include_dropped: bool, audit: bool, cluster: ChosenCluster) -> None:
+@with_cluster
+def suggest(duration: str, file: Path | None, include_dropped: bool, audit: bool, cluster: ChosenCluster) -> None:
     """Print NetworkPolicies that admit a namespace's observed flows and nothing else. Nothing is applied.
 
     Warnings go to standard error. The exit code is 1 if flows were left out, so that the policies may drop traffic that is needed.
@@ -257,6 +240,7 @@ def suggest(namespace: str, duration: str, file: Path | None, include_dropped: b
     from .flows.suggestions.traffic import NAMESPACE_NAME, Traffic
     from .flows.suggestions.workloads import Workloads
 
+    namespace = cluster.namespace
     if not NAMESPACE_NAME.fullmatch(namespace):
         raise click.UsageError(f"--namespace: expected 1 to 63 lower-case letters, digits and hyphens, got {namespace!r}")
     if file and duration:
@@ -294,7 +278,7 @@ def wireguard() -> None:
 
 @wireguard.command("rotate-key")
 @click.argument("nodes", nargs=-1)
-@choosing_cluster(Default.USER_KUBECONFIG, KUBECONFIG)
+@with_cluster_options
 @WAIT
 @with_dry_run
 def rotate_key(nodes: tuple[str, ...], cluster: ChosenCluster, wait: float, dry_run: bool, output: str) -> None:
@@ -307,8 +291,7 @@ def rotate_key(nodes: tuple[str, ...], cluster: ChosenCluster, wait: float, dry_
 
     from .transports.wireguard.rotation import rotate
 
-    cluster = _lab_first(cluster)
-    preview = cluster.announce(dry_run=dry_run, output=output)
+    preview = cluster.preview(output)
 
     async def run(client: HttpClient) -> None:
         async for line in rotate(client, nodes, wait=wait, dry_run=dry_run, preview=preview):
@@ -318,9 +301,8 @@ def rotate_key(nodes: tuple[str, ...], cluster: ChosenCluster, wait: float, dry_
 
 
 @click.command()
-@click.option(
-    "-n", "--namespace", default="", show_default="all if you may, else your context's", help="only flows from or to this namespace"
-)
+@namespace_option("only flows from or to this namespace")
+@ALL_NAMESPACES
 @click.option("--pod", default="", metavar="[NAMESPACE/]NAME", help="only flows from or to this pod")
 @click.option("--service", default="", metavar="[NAMESPACE/]NAME", help="only flows to this Service or its pods")
 @click.option("--policy", default="", metavar="[NAMESPACE/]NAME", help="only flows that this policy decided")
@@ -334,8 +316,8 @@ def rotate_key(nodes: tuple[str, ...], cluster: ChosenCluster, wait: float, dry_
 @TABLE_OUTPUT
 @click.option("--count", type=click.IntRange(1), help="stop after this many flows")
 @click.option("--for", "duration", default="", metavar="DURATION", help="stop after this time, such as 30s or 5m")
-@LAB_ARGUMENT
-@choosing_cluster(Default.USER_KUBECONFIG, FLOWS_KUBECONFIG)
+@with_cluster
+@unannounced
 def flows(
     verdicts: tuple[str, ...],
     port: int | None,
@@ -364,6 +346,9 @@ def flows(
 
     seconds = _seconds(duration) if duration else 0
     query = {field: value or "" for field, value in filters.items()} | {"verdict": ",".join(verdicts), "port": str(port or "")}
+    query["namespace"] = cluster.scope
+    if cluster.namespace_flag is None and any("/" in query[field] for field in ("pod", "service", "policy")):
+        query["namespace"] = ""  # NAMESPACE/NAME goes before the context's namespace
     try:
         selection = Selection.parse("", query)
     except BadRequest as error:

@@ -4,12 +4,7 @@ from __future__ import annotations
 
 import click
 
-from moorings_core.cli.cluster_options import (
-    LAB_ARGUMENT,
-    ChosenCluster,
-    Default,
-    choosing_cluster,
-)
+from moorings_core.cli.cluster_options import ChosenCluster, with_cluster
 from moorings_core.cli.options import TEXT_OUTPUT, Group
 
 
@@ -22,8 +17,7 @@ def gateway() -> None:
 @click.argument("url")
 @click.option("-X", "--request", "method", default="GET", show_default=True, help="the HTTP method")
 @click.option("-H", "--header", "headers", multiple=True, metavar="'NAME: VALUE'", help="an HTTP header of the request; may be repeated")
-@LAB_ARGUMENT
-@choosing_cluster(Default.USER_KUBECONFIG)
+@with_cluster
 @TEXT_OUTPUT
 def trace(url: str, method: str, headers: tuple[str, ...], cluster: ChosenCluster, output: str) -> None:
     """Show the listener, route, rule and endpoints that a request would use, or why it would fail. No request is sent.

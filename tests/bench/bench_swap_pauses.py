@@ -58,7 +58,7 @@ def measure(lab: Cluster, swaps: Sequence[str]) -> Round:
         raise SystemExit("the client could not hold its rate, so it may have missed an outage: measure on an idle machine")
     if load.failed:
         print(f"{swaps[0]}: {load.report.causes}", flush=True)
-    lab.moorings("volume", "forget", "--all")
+    lab.moorings("volume", "forget", "--all", "-A")
     return Round(load.failed, load.longest_gap)
 
 

@@ -45,7 +45,7 @@ def pause(writer, work):
 
 def remove(lab, name):
     lab.kubectl("delete", "deployments,pods,pvc", "--all")
-    lab.command("volume", "forget", "--all")
+    lab.command("volume", "forget", "--all", "-A")
     lab.wait_for(f"the volumes of {name} to go", lambda: not lab.get("pv")["items"], 120)
 
 

@@ -6,47 +6,32 @@
 
 from __future__ import annotations
 
-import functools
-from collections.abc import Callable
+import os
+from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 
 from moorings_core.base.entry_points import entry_points
 from moorings_core.base.terminal.plan_review import announce
-from moorings_core.cli.cluster_options import CONTEXT, LAB_ARGUMENT, LAB_OPTION, USER_KUBECONFIG, ChosenCluster, Default, take_cluster
-from moorings_core.cli.cluster_options import choosing_cluster as choosing_cluster
+from moorings_core.cli.cluster_options import ChosenCluster, unannounced, user_kubeconfig, with_cluster
 from moorings_core.cli.options import DRY_RUN, EXISTING_FILE, LOG_LEVEL, STATUS_ADDRESS, TABLE_OUTPUT, Group
 
 if TYPE_CHECKING:
     from moorings_cloud.engine.permissions import Role
 
-Verb = Callable[..., Any]
+CONFIG = click.option("--config", type=EXISTING_FILE, help="a cluster file with a `cloud` section; default: the cluster's stored file")
 
 
-def of_cluster(verb: Verb) -> Verb:
-    """Give a verb its cluster as `chosen`, since `sweep` has an option --cluster, and the cluster file as `config`."""
-
-    @functools.wraps(verb)
-    def called(*words: Any, **options: Any) -> Any:
-        chosen = take_cluster(options, Default.USER_KUBECONFIG)
-        return verb(*words, chosen=chosen, **options)
-
-    found = click.option("--config", type=EXISTING_FILE, help="a cluster file with a `cloud` section; default: the cluster's stored file")(
-        called
-    )
-    return LAB_ARGUMENT(LAB_OPTION(USER_KUBECONFIG(CONTEXT(found))))
-
-
-def _guarded_kubeconfig(chosen: ChosenCluster) -> Path:
+def _guarded_kubeconfig(cluster: ChosenCluster) -> Path:
     """A deleted cluster needs no kubeconfig, and even one without a current context may lead to a running cluster."""
     from moorings_core.config.kubeconfig_choice import server_kubeconfig
 
-    if chosen.named_target:
-        return chosen.kubeconfig()
-    own = chosen.user_kubeconfig()
-    return own if chosen.environment_kubeconfig or own.exists() else server_kubeconfig() or own
+    if cluster.is_explicit:
+        return replace(cluster, must_announce=False).kubeconfig()
+    own = user_kubeconfig()
+    return own if os.environ.get("KUBECONFIG") or own.exists() else server_kubeconfig() or own
 
 
 @click.group(cls=Group)
@@ -62,9 +47,11 @@ for _entry in entry_points("moorings.subcommand.cloud"):
 
 
 @cloud.command()
-@of_cluster
+@with_cluster
+@CONFIG
 @TABLE_OUTPUT
-def plan(chosen: ChosenCluster, config: Path | None, output: str) -> None:
+@unannounced
+def plan(cluster: ChosenCluster, config: Path | None, output: str) -> None:
     """Show what would be created, changed and deleted in the cloud, and why. Changes nothing.
 
     Example: moorings cloud plan --config cloud.yaml
@@ -74,14 +61,15 @@ def plan(chosen: ChosenCluster, config: Path | None, output: str) -> None:
     from . import output as show
     from . import verbs
 
-    show.plan(asyncio.run(verbs.plan(chosen.kubeconfig(), config)), chosen.announce(dry_run=True, output=output))
+    show.plan(asyncio.run(verbs.plan(cluster.kubeconfig(), config)), cluster.preview(output))
 
 
 @cloud.command()
-@of_cluster
+@with_cluster
+@CONFIG
 @TABLE_OUTPUT
 @DRY_RUN
-def apply(chosen: ChosenCluster, config: Path | None, output: str, dry_run: bool = False) -> None:
+def apply(cluster: ChosenCluster, config: Path | None, output: str, dry_run: bool = False) -> None:
     """Make the changes that `plan` shows, and print them. The exit code is 1 if a change failed.
 
     A running server or `moorings cloud run` makes these changes automatically. `apply` makes them now, without waiting for the next retry.
@@ -94,19 +82,19 @@ def apply(chosen: ChosenCluster, config: Path | None, output: str, dry_run: bool
     from . import verbs
 
     if dry_run:
-        show.plan(asyncio.run(verbs.plan(chosen.kubeconfig(), config)), chosen.announce(dry_run=True, output=output))
+        show.plan(asyncio.run(verbs.plan(cluster.kubeconfig(), config)), cluster.preview(output))
         return
-    chosen.announce()
-    due, left = asyncio.run(verbs.apply(chosen.kubeconfig(), config))
+    due, left = asyncio.run(verbs.apply(cluster.kubeconfig(), config))
     show.apply(due, left, output)
     raise SystemExit(1 if left.steps or left.problems else 0)
 
 
 @cloud.command()
-@of_cluster
+@with_cluster
+@CONFIG
 @click.option("--delete", is_flag=True, help="delete the resources instead of only listing them")
 @click.option(
-    "--cluster", default="", metavar="UID", help="select all resources with the owner tag of this deleted cluster; needs --config"
+    "--cluster", "uid", default="", metavar="UID", help="select all resources with the owner tag of this deleted cluster; needs --config"
 )
 @TABLE_OUTPUT
 @click.option("--delete-disks", is_flag=True, help="with --cluster and --delete: also delete its disks and snapshots, with their data")
@@ -115,10 +103,10 @@ def apply(chosen: ChosenCluster, config: Path | None, output: str, dry_run: bool
     "--force", is_flag=True, help="with --cluster: continue even if the kubeconfig's cluster is unreachable, so its UID can't be checked"
 )
 def sweep(
-    chosen: ChosenCluster,
+    cluster: ChosenCluster,
     config: Path | None,
     delete: bool,
-    cluster: str,
+    uid: str,
     output: str,
     delete_disks: bool = False,
     dry_run: bool = False,
@@ -133,21 +121,21 @@ def sweep(
     from . import output as show
     from . import running_cluster, verbs
 
-    if not cluster and click.get_current_context().get_parameter_source("cluster") is click.core.ParameterSource.COMMANDLINE:
+    if not uid and click.get_current_context().get_parameter_source("uid") is click.core.ParameterSource.COMMANDLINE:
         raise click.UsageError("--cluster is empty: give the UID of the former cluster's namespace kube-system")
-    if cluster and config is None:
+    if uid and config is None:
         raise click.UsageError("--cluster needs --config, which names the cloud of the deleted cluster")
-    if delete_disks and not (cluster and delete):
+    if delete_disks and not (uid and delete):
         raise click.UsageError("--delete-disks needs --cluster and --delete")
-    if cluster and delete:
-        asyncio.run(running_cluster.refuse_running(_guarded_kubeconfig(chosen), cluster, force=force))
+    if uid and delete:
+        asyncio.run(running_cluster.refuse_running(_guarded_kubeconfig(cluster), uid, force=force))
     only_reads = dry_run or not delete
-    if cluster and config:
-        preview = announce(f"deleted cluster {cluster}", dry_run=only_reads, output=output)
-        found = asyncio.run(verbs.sweep_cluster(config, cluster, delete=not only_reads, delete_disks=delete_disks))
+    if uid and config:
+        preview = announce(f"deleted cluster {uid}", dry_run=dry_run, output=output)
+        found = asyncio.run(verbs.sweep_cluster(config, uid, delete=not only_reads, delete_disks=delete_disks))
     else:
-        preview = chosen.announce(dry_run=only_reads, output=output)
-        found = asyncio.run(verbs.sweep(chosen.kubeconfig(), config, delete=not only_reads))
+        preview = cluster.preview(output)
+        found = asyncio.run(verbs.sweep(cluster.kubeconfig(), config, delete=not only_reads))
     if dry_run:
         show.sweep_plan(found, preview, delete=delete)
     else:
@@ -156,16 +144,17 @@ def sweep(
 
 
 @cloud.command()
-@of_cluster
+@with_cluster
+@CONFIG
 @TABLE_OUTPUT
-def status(chosen: ChosenCluster, config: Path | None, output: str) -> None:
+def status(cluster: ChosenCluster, config: Path | None, output: str) -> None:
     """Show load balancers and their addresses, nodes and their machines, and the remaining quotas. Example: moorings cloud status"""
     import asyncio
 
     from . import output as show
     from . import verbs
 
-    show.status(asyncio.run(verbs.status(chosen.kubeconfig(), config)), output)
+    show.status(asyncio.run(verbs.status(cluster.kubeconfig(), config)), output)
 
 
 @cloud.command()

@@ -2,7 +2,7 @@
 
 The modules parse arguments and print results; the features' packages do the work. Most are named after their verb, such as `apply` and
 `swap`. The exceptions are shared options (`options`, `option_types` and `*_options`), the choice of a cluster (`cluster_choice`,
-`file_target`, `admin_connection`), shared arguments (`cluster_file_argument`, `node_name`) and the groups of `--help` (`overview`).
+`file_target`), shared arguments (`cluster_file_argument`, `node_name`) and the groups of `--help` (`overview`).
 stdout is data, everything else goes to stderr. Exit codes: 0 done, 1 failed, 2 wrong usage or configuration, 3 timed out, 4 no such thing.
 """
 

@@ -18,8 +18,7 @@ from moorings_core.clusters.access import grants
 from moorings_core.clusters.access.kubeconfig_file import KubeconfigFile
 from moorings_core.clusters.access.objects import ALL_NAMESPACES, Rights
 
-from .admin_connection import with_server
-from .cluster_options import LAB_ARGUMENT, ChosenCluster
+from .cluster_options import ChosenCluster, unannounced, with_cluster
 from .options import TABLE_OUTPUT, Group, with_dry_run
 
 MIN_TTL = 600
@@ -65,8 +64,7 @@ def command() -> None:
 @click.option("--ttl", metavar="DURATION", default="7d", show_default=True, help="how long the kubeconfig is valid, from 10m to 365d")
 @click.option("--server", type=URL, metavar="URL", help="where the user reaches the API; default: as in your kubeconfig")
 @click.option("--out", type=click.Path(dir_okay=False, path_type=Path), help="the file to write; default: USER.kubeconfig")
-@LAB_ARGUMENT
-@with_server
+@with_cluster
 def grant(
     holder: str,
     role: str,
@@ -83,7 +81,6 @@ def grant(
     """
     rights = Rights(role, _scope(namespaces, all_namespaces))
     seconds = _lifetime(ttl)
-    cluster.announce()
     administrator = load(cluster.kubeconfig())
     path = out or Path(f"{holder}.kubeconfig")
     namespace = namespaces[0] if namespaces else "default"
@@ -97,9 +94,9 @@ def grant(
 
 
 @command.command("list")
-@LAB_ARGUMENT
-@with_server
+@with_cluster
 @TABLE_OUTPUT
+@unannounced
 def list_(cluster: ChosenCluster, output: str) -> None:
     """List who was granted access, and until when. Example: moorings access list"""
     now = datetime.now(UTC)
@@ -118,18 +115,16 @@ def list_(cluster: ChosenCluster, output: str) -> None:
 
 @command.command()
 @HOLDER
-@LAB_ARGUMENT
-@with_server
+@with_cluster
 @with_dry_run
 def revoke(holder: str, cluster: ChosenCluster, dry_run: bool = False, output: str = "text") -> None:
     """Revoke a user's kubeconfig. The API refuses its next request, and ends its open watches and sessions.
 
     Example: moorings access revoke developer
     """
-    preview = cluster.announce(dry_run=dry_run, output=output)
     cluster.run(lambda client: grants.revoke(client, holder, dry_run=dry_run))
     if dry_run:
-        preview.show(PlanStep(f"access of {holder}", "the kubeconfig stops working", Method.DELETE))
+        cluster.preview(output).show(PlanStep(f"access of {holder}", "the kubeconfig stops working", Method.DELETE))
 
 
 def _scope(namespaces: tuple[str, ...], all_namespaces: bool) -> tuple[str, ...]:

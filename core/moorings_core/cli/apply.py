@@ -12,10 +12,9 @@ import click
 from moorings_core.base.terminal.signals import ended_by_signals
 from moorings_core.ports.losses import Waiver
 
-from .cluster_choice import Target
 from .cluster_file_argument import ClusterFile
 from .cluster_lifecycle import BUNDLES, MACHINE_SECONDS
-from .cluster_options import ChosenCluster, with_cluster
+from .cluster_options import ChosenCluster, unannounced, with_cluster
 from .move_options import GROW_VOLUMES, KEEP, NO_WAIT, TRUST_TRACKING
 from .plan_options import OF_REMOVALS, with_review, with_waivers
 from .swap_options import timeout_option
@@ -43,6 +42,7 @@ FILE = click.option("-f", "--file", "file", type=ClusterFile(), required=True, h
 @click.option("--restart/--no-restart", default=True, help="restart servers and agents now, or leave the restarts to a later apply")
 @BUNDLES
 @timeout_option(60.0, f"timeout of each swap and restart; volumes may take longer to move, and `machines` get at least {MACHINE_SECONDS}s")
+@unannounced
 def apply(
     file: Path,
     cluster: ChosenCluster,
@@ -71,7 +71,7 @@ def apply(
     from moorings_core.config import read, require_document
     from moorings_core.swaps.backend_swap import Options
 
-    from .file_target import target_of_file
+    from .file_target import cluster_of_file
 
     of_storage = Options(force=force, readAll=not trust_tracking)
     if grow_volumes:
@@ -87,25 +87,26 @@ def apply(
     with ended_by_signals():
         text = read(file)
         require_document(text, str(file))
-        target = target_of_file(cluster, text, str(file))
-        asyncio.run(work(site_of(target, file, text, options, bundles, force=force)))
+        chosen = cluster_of_file(cluster, text, str(file))
+        asyncio.run(work(site_of(chosen, file, text, options, bundles, force=force)))
 
 
 def site_of(
-    target: Target | None, file: Path, text: str, options: ApplyOptions, bundles: tuple[Path, ...] = (), *, force: bool = False
+    cluster: ChosenCluster | None, file: Path, text: str, options: ApplyOptions, bundles: tuple[Path, ...] = (), *, force: bool = False
 ) -> AbstractAsyncContextManager[Site]:
-    """Open the machines, the hosts or the lab that `target_of_file` has chosen; without a name, its metadata.name is the lab."""
+    """Open the machines, the hosts or the lab that `cluster_of_file` has chosen."""
     from moorings_core.clusters.apply.site import hosts
     from moorings_core.config.kubeconfig_choice import labs
 
-    if target is None:
+    if cluster is None:
         from moorings_core.clusters.lifecycle import cluster_text, machines_site, session
 
         waivers = options.waivers.union(OF_REMOVALS) if force else options.waivers
         of_machines = session.Options(max(options.timeout, MACHINE_SECONDS), options.dry_run, bundles, waivers=waivers)
         return machines_site.open_machines(cluster_text.ClusterFile.load(file, text), of_machines)
-    if target.kubeconfig and not target.is_lab:
-        return nullcontext(hosts(target.kubeconfig, text, str(file)))
-    site: Site = labs(target.lab).site(target.lab, text, str(file))
-    site.kubeconfig = target.kubeconfig or site.kubeconfig
+    lab = cluster.lab_name()
+    if lab is None or cluster.kubeconfig_file:  # with --kubeconfig only the API is used, so a lab keeps its nodes
+        return nullcontext(hosts(cluster.kubeconfig(), text, str(file)))
+    site: Site = labs(lab).site(lab, text, str(file))
+    site.kubeconfig = cluster.target.kubeconfig or site.kubeconfig
     return nullcontext(site)

@@ -55,7 +55,6 @@ def command(cluster: ChosenCluster, only: tuple[str, ...], skip: tuple[str, ...]
         raise click.UsageError("--only and --skip exclude every check")
     if len(settings.nodes) > MAX_NODES:
         raise click.UsageError(f"--node: at most {MAX_NODES} nodes in one run")
-    cluster.announce()
     if not settings.image and cluster.lab_name():  # also a lab without moorings' backends, which stores no cluster file
         settings = replace(settings, image=LAB_IMAGE)
     with ended_by_signals():

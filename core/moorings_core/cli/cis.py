@@ -12,8 +12,7 @@ from moorings_core.base.terminal.finding_output import Layout, exit_code
 from moorings_core.health.cis.rows import check_all
 from moorings_core.ports.findings import Verdict
 
-from .admin_connection import with_server
-from .cluster_options import LAB_ARGUMENT, ChosenCluster
+from .cluster_options import ChosenCluster, with_cluster
 from .host_options import DATA, lab_data
 from .options import TEXT_OUTPUT
 
@@ -25,8 +24,7 @@ LAYOUT = Layout(
 
 
 @click.command()
-@LAB_ARGUMENT
-@with_server
+@with_cluster
 @DATA
 @TEXT_OUTPUT
 def command(cluster: ChosenCluster, data: Path, output: str) -> None:

@@ -9,18 +9,16 @@ from pathlib import Path
 import click
 
 from moorings_core.base.terminal.finding_output import exit_code
-from moorings_core.client.admin_client import connected
-from moorings_core.clusters.apply.options import ApplyOptions
+from moorings_core.base.terminal.plan_review import announce
 from moorings_core.config import read
+from moorings_core.config.validation import validate
 from moorings_core.health.cluster_status import LAYOUT, cluster_status
 from moorings_core.ports.findings import Finding
 
 from . import cluster_lifecycle, cluster_recovery, cluster_report
-from .admin_connection import with_server
-from .apply import site_of
 from .cluster_file_argument import ClusterFile
-from .cluster_options import LAB_ARGUMENT, ChosenCluster
-from .file_target import target_of_file
+from .cluster_options import ChosenCluster, with_cluster
+from .file_target import cluster_of_file
 from .options import TEXT_OUTPUT, Group
 
 
@@ -45,8 +43,7 @@ for verb in (cluster_recovery.backup, cluster_recovery.backups, cluster_recovery
 
 
 @command.command()
-@LAB_ARGUMENT
-@with_server
+@with_cluster
 @click.option("-f", "--file", type=ClusterFile(), help="read the cluster that `apply` would change with this file; - for standard input")
 @TEXT_OUTPUT
 def status(cluster: ChosenCluster, file: Path | None, output: str) -> None:
@@ -62,17 +59,15 @@ def status(cluster: ChosenCluster, file: Path | None, output: str) -> None:
 
 def _status_by_file(cluster: ChosenCluster, file: Path) -> list[Finding]:
     text = read(file)
-    target = target_of_file(cluster, text, str(file))
-    if target is None:
+    chosen = cluster_of_file(cluster, text, str(file))
+    if chosen is None:
         from moorings_core.clusters.lifecycle import cluster_text, status
 
-        return asyncio.run(status.status_of_machines(cluster_text.ClusterFile.load(file, text)))
-
-    async def work() -> list[Finding]:
-        async with site_of(target, file, text, ApplyOptions(timeout=60.0, dry_run=True)) as site:
-            return await connected(site.kubeconfig, cluster_status)
-
-    return asyncio.run(work())
+        machines = cluster_text.ClusterFile.load(file, text)
+        announce(f"cluster {machines.config.name}")
+        return asyncio.run(status.status_of_machines(machines))
+    validate(text, str(file), is_on_server=False)
+    return chosen.run(cluster_status)
 
 
 def report(found: list[Finding], output: str) -> None:

@@ -10,17 +10,15 @@ from typing import TYPE_CHECKING
 
 import click
 
-from .admin_connection import with_server
 from .cluster_file_argument import ClusterFile
-from .cluster_options import LAB_ARGUMENT, ChosenCluster
+from .cluster_options import ChosenCluster, with_cluster
 
 if TYPE_CHECKING:
     from moorings_core.clusters.report.archive import Report
 
 
 @click.command("report")
-@LAB_ARGUMENT
-@with_server
+@with_cluster
 @click.option("-f", "--file", type=ClusterFile(), help="the cluster file, whose machines are read over SSH; - for standard input")
 @click.option("--out", type=click.Path(dir_okay=False, path_type=Path), help="the file to create; default: moorings-report-TIME.tar.gz")
 def command(cluster: ChosenCluster, file: Path | None, out: Path | None) -> None:
@@ -44,11 +42,15 @@ def command(cluster: ChosenCluster, file: Path | None, out: Path | None) -> None
 def _collect(cluster: ChosenCluster, file: Path | None) -> Report:
     from moorings_core.clusters.lifecycle import cluster_text
     from moorings_core.clusters.report import collection
+    from moorings_core.config import installation
+    from moorings_core.config.kubeconfig_choice import lab_names
 
     if file is not None:
         if cluster.has_flags:
             raise click.UsageError("-f chooses the cluster by its machines: leave out either -f, or the lab, --kubeconfig and --context")
         return asyncio.run(collection.of_machines(cluster_text.ClusterFile.load(file, is_in_use=True)))
-    if lab := cluster.lab_name():
+    lab = cluster.lab_name()
+    if lab and (cluster.named_target or lab in lab_names()):
         return asyncio.run(collection.of_lab(lab, cluster.target.kubeconfig))
-    return asyncio.run(collection.of_kubeconfig(cluster.kubeconfig()))
+    # A host with only an agent has no kubeconfig to choose, but it has logs.
+    return asyncio.run(collection.of_kubeconfig(cluster.target.kubeconfig or installation.admin_kubeconfig()))

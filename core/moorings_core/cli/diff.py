@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 
 from .apply import FILE, site_of
-from .cluster_options import ChosenCluster, with_cluster
+from .cluster_options import ChosenCluster, unannounced, with_cluster
 from .options import TEXT_OUTPUT
 
 
@@ -18,6 +18,7 @@ from .options import TEXT_OUTPUT
 @FILE
 @with_cluster
 @TEXT_OUTPUT
+@unannounced
 def diff(file: Path, cluster: ChosenCluster, output: str = "text") -> None:
     """Show the plan of `moorings apply`, by reading alone. As with kubectl diff, the exit code is 1 if anything differs.
 
@@ -30,15 +31,15 @@ def diff(file: Path, cluster: ChosenCluster, output: str = "text") -> None:
     from moorings_core.clusters.apply.site import NotRunning
     from moorings_core.config import read, require_document
 
-    from .file_target import target_of_file
+    from .file_target import cluster_of_file
 
     text = read(file)
     require_document(text, str(file))
-    target = target_of_file(cluster, text, str(file))
+    chosen = cluster_of_file(cluster, text, str(file))
 
     async def compare() -> Plan:
         options = ApplyOptions(timeout=60.0, dry_run=True)
-        async with site_of(target, file, text, options) as site:
+        async with site_of(chosen, file, text, options) as site:
             return (await propose(site, options, checked=False)).plan
 
     try:

@@ -1,8 +1,8 @@
-"""The part that a cluster file has in choosing the cluster of `apply`, `diff` and `cluster status -f`."""
+"""The part that a cluster file has in choosing the cluster of `apply`, `diff` and `cluster status -f`: it ranks as a flag."""
 
 from __future__ import annotations
 
-from dataclasses import replace
+import os
 
 import click
 
@@ -11,43 +11,45 @@ from moorings_core.config import cluster_file
 from moorings_core.config.kubeconfig_choice import lab_names, labs
 from moorings_core.config.yaml_reader import parse_document
 
-from .cluster_choice import ChosenCluster, Default, Target
+from .cluster_choice import HOW_TO_CHOOSE, LAB_VARIABLE, ChosenCluster
 
 
-def target_of_file(cluster: ChosenCluster, text: str, source: str) -> Target | None:
-    """Return the cluster that a file is meant for; None if that is on its own machines. Raises MooringsError, UsageError."""
-    cluster = replace(cluster, default=Default.LAB)
+def cluster_of_file(cluster: ChosenCluster, text: str, source: str) -> ChosenCluster | None:
+    """Return the cluster that a file is meant for, or None if that is on the file's machines. Raises MooringsError, UsageError."""
     document = parse_document(text, source)
     sections = document.fields() if document else {}
     has_machines = "machines" in sections and not sections["machines"].fields().keys().isdisjoint(("hosts", "pools"))
-    if cluster.kubeconfig_file is not None:
-        return Target(kubeconfig=cluster.kubeconfig())  # released: only the API is used, so a lab keeps its nodes
-    if has_machines and cluster.context:
+    if has_machines and not cluster.has_flags:
+        _refuse_other_lab(None, source)
+        return None
+    if has_machines and cluster.context and not cluster.kubeconfig_file:
         raise click.UsageError(f"{source} chooses its cluster by `machines`: leave out --context, or add --kubeconfig to use only the API")
     if cluster.has_flags:
-        return cluster.target
-    if has_machines and cluster.environment_lab is None:  # with the variable, a lab stands in for the machines
-        return None
-    target = cluster.named_target
-    if target is None:
-        return cluster.target
+        return cluster  # the plan refuses to change the name of a cluster
     name = cluster_file.parse(document).name
-    if cluster.environment_lab is None:
-        if lab_names() and labs(None).has_lab_for(name):
-            return Target()
-        if "lab" in sections and not target.is_lab:
-            return replace(cluster, environment_kubeconfig=None).target
-    _require_name(cluster, name, source)
-    return target
+    has_name = "metadata" in sections and "name" in sections["metadata"].fields()
+    if has_name and name in lab_names():
+        _refuse_other_lab(name, source)
+        return cluster.with_lab(name)
+    if cluster.named_target:
+        _require_match(cluster, name, source, is_for_lab="lab" in sections)
+    return cluster
 
 
-def _require_name(cluster: ChosenCluster, name: str, source: str) -> None:
-    """A variable may be left over from other work, so it must agree with the file."""
-    lab = cluster.target.lab
+def _refuse_other_lab(lab: str | None, source: str) -> None:
+    """`up` gives a file to the lab that the variable names, so a user who has set it may mean that lab, and not the file's cluster."""
+    named = os.environ.get(LAB_VARIABLE)
+    if named and named != lab and named in lab_names():
+        own = f"the lab {lab}" if lab else "the cluster on its machines"
+        raise click.UsageError(f"{source} describes {own}, but {LAB_VARIABLE} names the lab {named}: unset it, or pass --name {named}")
+
+
+def _require_match(cluster: ChosenCluster, name: str, source: str, *, is_for_lab: bool) -> None:
+    """A variable or a context may be left over from other work, so it must agree with the file."""
+    lab = cluster.lab_name()
+    if is_for_lab and lab is None:
+        raise click.UsageError(f"{source} has a section `lab`, but {cluster.target.source} leads to another cluster. {HOW_TO_CHOOSE}")
     actual = labs(lab).cluster_name(lab) if lab else cluster.run(cluster_config).name
     if name not in (actual, lab):
-        variable = "MOORINGS_LAB_NAME" if cluster.environment_lab else "KUBECONFIG"
         found = f"the lab {lab}" if lab else f"the cluster {actual}"
-        raise click.UsageError(
-            f"{source} describes the cluster {name}, but {variable} leads to {found}: unset it, or correct metadata.name"
-        )
+        raise click.UsageError(f"{source} describes the cluster {name}, but {cluster.target.source} leads to {found}. {HOW_TO_CHOOSE}")

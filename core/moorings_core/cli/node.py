@@ -13,8 +13,7 @@ from moorings_core.base.entry_points import entry_points
 from moorings_core.base.terminal.plan_review import Review, announce
 from moorings_core.ports.losses import Waiver
 
-from .cluster_options import with_lab_options
-from .host_options import is_given
+from .cluster_options import ChosenCluster, unannounced, with_cluster_options
 from .options import WAIT, Group
 from .plan_options import OF_REMOVALS, with_review, with_waivers
 
@@ -34,11 +33,11 @@ DATA = click.option(
 class LabNodes(Protocol):
     """What labs provide. Their module also adds its own verbs to the group `node`. A node's name may be LAB/NODE."""
 
-    def add_node(self, lab: str | None, wanted: LabNode, wait: float) -> None:
+    def add_node(self, cluster: ChosenCluster, wanted: LabNode, wait: float) -> None:
         """Add a node and wait until it is Ready."""
 
     def remove_node(
-        self, lab: str | None, node_name: str, wait: float, *, force: bool, dry_run: bool, review: Review, waivers: frozenset[Waiver]
+        self, cluster: ChosenCluster, node_name: str, wait: float, *, force: bool, review: Review, waivers: frozenset[Waiver]
     ) -> None:
         """Drain and remove a node."""
 
@@ -57,9 +56,9 @@ def _labs() -> LabNodes:
     return labs
 
 
-def _refuse_kubeconfig() -> None:
-    if is_given("kubeconfig_file") or is_given("context_name"):
-        raise click.UsageError("--cloud acts on the server in --data: leave out --kubeconfig and --context")
+def _refuse_other_cluster(cluster: ChosenCluster) -> None:
+    if cluster.has_flags:
+        raise click.UsageError("--cloud acts on the server in --data: leave out --name, --kubeconfig and --context")
 
 
 def _complete(context: click.Context, parameter: click.Parameter, incomplete: str) -> list[CompletionItem]:
@@ -85,7 +84,7 @@ def node() -> None:
 
 @node.command()
 @click.argument("node_name", metavar="[[LAB/]NODE]", default="")
-@with_lab_options
+@with_cluster_options
 @click.option("--cpu", type=click.FloatRange(0.05), help="the node's CPU cores; default: all")
 @click.option("--memory", default="", help="the node's memory, such as 1Gi; default: all")
 @click.option("--disk", default="", help="in a lab: the size of the node's own disk, such as 2Gi; default: no disk")
@@ -99,7 +98,7 @@ def node() -> None:
 @WAIT
 def add(
     node_name: str,
-    name: str | None,
+    cluster: ChosenCluster,
     cpu: float | None,
     memory: str,
     labels: tuple[str, ...],
@@ -132,7 +131,7 @@ def add(
     if cloud:
         from moorings_core.clusters.nodes import cloud_nodes
 
-        _refuse_kubeconfig()
+        _refuse_other_cluster(cluster)
         if switches:
             raise click.UsageError("--switch is for labs, and can't be combined with --cloud")
         if cpu and cpu != int(cpu):
@@ -141,28 +140,29 @@ def add(
         click.echo(asyncio.run(cloud_nodes.add(data, cloud_nodes.Wanted(node_name, int(cpu or 0), most, zone, pairs), wait)))
         return
     _labs().add_node(
-        name, LabNode(node_name, cpu=cpu or 0, memory=most, labels=pairs, disk=disk_size, switches=switches or (MAIN_SWITCH,)), wait
+        cluster, LabNode(node_name, cpu=cpu or 0, memory=most, labels=pairs, disk=disk_size, switches=switches or (MAIN_SWITCH,)), wait
     )
 
 
 @node.command()
 @click.argument("node_name", metavar="[LAB/]NODE", shell_complete=_complete)
-@with_lab_options
+@with_cluster_options
 @with_waivers(*OF_REMOVALS)
 @click.option("--force", is_flag=True, help="the same as all of the five flags above")
 @CLOUD
 @DATA
 @WAIT
 @with_review
+@unannounced
 def remove(
-    node_name: str, name: str | None, force: bool, cloud: bool, data: Path, wait: float, review: Review, waivers: frozenset[Waiver]
+    node_name: str, cluster: ChosenCluster, force: bool, cloud: bool, data: Path, wait: float, review: Review, waivers: frozenset[Waiver]
 ) -> None:
     """Drain a node, then remove it and its disk. Example: moorings node remove node-3"""
 
     if cloud:
         from moorings_core.clusters.nodes import cloud_nodes
 
-        _refuse_kubeconfig()
+        _refuse_other_cluster(cluster)
         asyncio.run(cloud_nodes.remove(data, node_name, wait, force=force, review=review, waivers=waivers))
         return
-    _labs().remove_node(name, node_name, wait, force=force, dry_run=review.dry_run, review=review, waivers=waivers)
+    _labs().remove_node(cluster, node_name, wait, force=force, review=review, waivers=waivers)

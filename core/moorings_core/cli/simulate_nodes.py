@@ -16,8 +16,7 @@ from moorings_core.config.validation import validate
 from moorings_core.kubernetes.simulated_nodes.simulator import simulate
 from moorings_core.ports.cluster import ClusterConfig
 
-from .admin_connection import with_server
-from .cluster_options import LAB_ARGUMENT, ChosenCluster
+from .cluster_options import ChosenCluster, with_cluster
 from .options import FILE_OR_STDIN, LOG_LEVEL
 
 
@@ -26,8 +25,7 @@ from .options import FILE_OR_STDIN, LOG_LEVEL
     "-f", "--file", "--config", "config_file", type=FILE_OR_STDIN, required=True, help="a cluster file with simulated nodes in lab.nodes"
 )
 @click.option("--stages", multiple=True, type=click.Path(exists=True), help="a file or directory with kwok's Stage objects; repeatable")
-@LAB_ARGUMENT
-@with_server
+@with_cluster
 @LOG_LEVEL
 def command(config_file: Path, stages: tuple[str, ...], cluster: ChosenCluster, log_level: str) -> None:
     """Simulate nodes against any API server until stopped. The Node objects remain, and the next run reuses them.
@@ -39,7 +37,6 @@ def command(config_file: Path, stages: tuple[str, ...], cluster: ChosenCluster, 
     if not config.lab.simulated:
         raise click.UsageError(f"{config_file} has no entry with `runtime: simulated` in lab.nodes")
     simulation = replace(config.lab.simulation, stages=(*config.lab.simulation.stages, *stages))
-    cluster.announce()
     cluster.run(partial(_run, replace(config, lab=replace(config.lab, simulation=simulation))))
 
 

@@ -14,7 +14,7 @@ from moorings_core.base.terminal.signals import ended_by_signals
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import name_of
 
-from .cluster_options import ChosenCluster, Verb, with_cluster
+from .cluster_options import ChosenCluster, Verb, unannounced, with_cluster
 from .option_types import Seconds, WholeSeconds
 from .options import Group
 from .plan_options import with_review, with_waivers
@@ -58,6 +58,7 @@ def _swap_verb(name: str, default_timeout: float, *offered: Waiver) -> Callable[
         @with_review
         @with_waivers(*offered, Waiver.SKIP_HEALTH_CHECK)
         @WAIT
+        @unannounced
         @functools.wraps(own_part)
         def verb(
             backend: str,

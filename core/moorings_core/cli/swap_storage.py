@@ -9,7 +9,7 @@ import click
 from moorings_core.base.terminal.signals import ended_by_signals
 from moorings_core.ports.losses import Waiver
 
-from .cluster_options import ChosenCluster, with_cluster
+from .cluster_options import ChosenCluster, unannounced, with_cluster
 from .move_options import FORCE, GROW_VOLUMES, KEEP, NO_WAIT, TRUST_TRACKING, UPDATE_TEMPLATE, given, template_choice
 from .plan_options import with_review, with_waivers
 from .swap_options import PARAMETERS, parameter_patch, timeout_option
@@ -35,6 +35,7 @@ if TYPE_CHECKING:
 @with_review
 @NO_WAIT
 @timeout_option(60.0, "seconds to wait for the nodes to start the driver")
+@unannounced
 def storage(storage_class: str, backend: str | None, cluster: ChosenCluster, review: Review, **flags: Any) -> None:
     """Change the backend or parameters of a StorageClass, or leave it for another. Its volumes move one at a time while pods keep running.
 
@@ -79,6 +80,6 @@ def _to_class(old: str, cluster: ChosenCluster, review: Review, flags: dict[str,
 
     spec = given(storageClassName=flags["to_class"], keepSeconds=flags["keep"], force=flags["force"])
     spec |= template_choice(flags["update_template"]) | {"readAll": not flags["trust_tracking"]}
-    where = cluster.announce(dry_run=True)  # the plan's heading names the cluster
+    where = cluster.preview()
     options = {"waivers": flags["waivers"], "grows": flags["grow_volumes"], "wait": flags["wait"]}
     cluster.run(lambda client: change_class(client, old, spec, where, review, **options))

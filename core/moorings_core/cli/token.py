@@ -13,8 +13,7 @@ from moorings_core.base.values.durations import flag_seconds, with_unit
 from moorings_core.client.http import HttpClient
 from moorings_core.clusters.nodes import join_tokens
 
-from .admin_connection import with_server
-from .cluster_options import LAB_ARGUMENT, ChosenCluster
+from .cluster_options import ChosenCluster, unannounced, with_cluster
 from .node_name import node_name
 from .options import TABLE_OUTPUT, Group, with_dry_run
 
@@ -32,8 +31,7 @@ def command() -> None:
 @command.command()
 @click.option("--ttl", metavar="DURATION", default="1h", show_default=True, help="how long the token is valid, at most 30d")
 @click.option("--node", help="the only node that may use the token; required to replace an existing node")
-@LAB_ARGUMENT
-@with_server
+@with_cluster
 @click.pass_context
 def create(context: click.Context, ttl: str, node: str | None, cluster: ChosenCluster) -> None:
     """Create a token for one node and print it. The command to run on that node is printed to standard error.
@@ -51,14 +49,13 @@ def create(context: click.Context, ttl: str, node: str | None, cluster: ChosenCl
         words = ["moorings", "install", "agent", "--join", client.credentials.server, *(("--node-name", name) if name else ())]
         click.echo(f"Valid for one node and {with_unit(ttl)}. On the node: {shlex.join(words)} --token TOKEN", err=True)
 
-    cluster.announce()
     cluster.run(work)
 
 
 @command.command("list")
-@LAB_ARGUMENT
-@with_server
+@with_cluster
 @TABLE_OUTPUT
+@unannounced
 def list_(cluster: ChosenCluster, output: str) -> None:
     """List the tokens, without their secrets. Example: moorings token list"""
     rows = [("ID", "EXPIRES", "USED", "NODE")]
@@ -75,8 +72,7 @@ def list_(cluster: ChosenCluster, output: str) -> None:
 
 @command.command()
 @click.argument("token", metavar="ID")
-@LAB_ARGUMENT
-@with_server
+@with_cluster
 @with_dry_run
 def delete(token: str, cluster: ChosenCluster, dry_run: bool = False, output: str = "text") -> None:
     """Delete a token. A node that has already joined with it stays in the cluster.
@@ -84,7 +80,6 @@ def delete(token: str, cluster: ChosenCluster, dry_run: bool = False, output: st
     Example: moorings token delete k3x9ab
     """
     identity = token.strip().lower().partition(".")[0]
-    preview = cluster.announce(dry_run=dry_run, output=output)
     cluster.run(lambda client: join_tokens.delete(client, identity, dry_run=dry_run))
     if dry_run:
-        preview.show(PlanStep(f"token {identity}", "no node can join with it", Method.DELETE))
+        cluster.preview(output).show(PlanStep(f"token {identity}", "no node can join with it", Method.DELETE))

@@ -9,9 +9,8 @@ import click
 
 from moorings_core.clusters.upgrades.upgrade_plan import upgrade_plan
 
-from .admin_connection import with_server
 from .cluster import report
-from .cluster_options import LAB_ARGUMENT, ChosenCluster
+from .cluster_options import ChosenCluster, with_cluster
 from .host_options import DATA, is_given, lab_data
 from .options import TEXT_OUTPUT, Group
 
@@ -22,8 +21,7 @@ def command() -> None:
 
 
 @command.command()
-@LAB_ARGUMENT
-@with_server
+@with_cluster
 @DATA
 @TEXT_OUTPUT
 def plan(cluster: ChosenCluster, data: Path, output: str) -> None:

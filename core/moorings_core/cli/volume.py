@@ -5,11 +5,10 @@ from __future__ import annotations
 from typing import Any
 
 import click
-from click.core import ParameterSource
 
 from moorings_core.ports.losses import Waiver
 
-from .cluster_options import ChosenCluster, with_cluster, with_cluster_options
+from .cluster_options import ALL_NAMESPACES, ChosenCluster, namespace_option, unannounced, with_cluster, with_cluster_options
 from .move_options import FORCE, KEEP, NO_WAIT, TRUST_TRACKING, UPDATE_TEMPLATE, given, template_choice
 from .option_types import Seconds
 from .options import OUTPUT, Group, with_dry_run
@@ -52,7 +51,7 @@ for verb in BACKUP_VERBS:
 @with_waivers(Waiver.ALLOW_STRANDING, Waiver.ALLOW_LOCAL_VOLUMES)
 @with_dry_run
 @NO_WAIT
-def move(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, output: str, wait: bool, **options: Any) -> None:
+def move(claim: str, cluster: ChosenCluster, dry_run: bool, output: str, wait: bool, **options: Any) -> None:
     """Move a claim's data to a new volume. The claim keeps its name, and its pods are paused once for the final comparison.
 
     Example: moorings volume move data-db-0 --class fast
@@ -61,9 +60,9 @@ def move(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, outp
 
     spec = given(storageClassName=options["storage_class"], size=options["size"], accessModes=list(options["modes"]))
     spec |= given(nodeName=options["node"], zone=options["zone"]) | _common(options)
-    preview = cluster.announce(dry_run=dry_run, output=output)
+    preview = cluster.preview(output)
     flags = {"dry_run": dry_run, "preview": preview, "wait": wait, "any_sector_size": options["allow_sector_size_change"]}
-    cluster.run(lambda client: verbs.move(client, claim_key(claim, namespace), spec, waivers=options["waivers"], **flags))
+    cluster.run(lambda client: verbs.move(client, claim_key(claim, cluster.namespace), spec, waivers=options["waivers"], **flags))
 
 
 @volume.command()
@@ -79,7 +78,7 @@ def move(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, outp
 @FORCE
 @with_dry_run
 @NO_WAIT
-def back(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, output: str, wait: bool, **options: Any) -> None:
+def back(claim: str, cluster: ChosenCluster, dry_run: bool, output: str, wait: bool, **options: Any) -> None:
     """Return a claim to the volume that it had before its last move, including the data written since.
 
     Example: moorings volume back data-db-0
@@ -87,23 +86,26 @@ def back(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, outp
     from moorings_core.volumes.commands import verbs
 
     spec = given(discardChanges=options["discard"]) | _common(options)
-    preview = cluster.announce(dry_run=dry_run, output=output)
+    preview = cluster.preview(output)
     flags = {"dry_run": dry_run, "preview": preview, "wait": wait, "any_sector_size": options["allow_sector_size_change"]}
-    cluster.run(lambda client: verbs.back(client, claim_key(claim, namespace), spec, **flags))
+    cluster.run(lambda client: verbs.back(client, claim_key(claim, cluster.namespace), spec, **flags))
 
 
 @volume.command()
 @with_cluster
-@click.option("-n", "--namespace", default="", help="only the moves in this namespace")
+@namespace_option("the namespace of the moves")
+@ALL_NAMESPACES
 @OUTPUT
-def moves(cluster: ChosenCluster, namespace: str, output: str) -> None:
+@unannounced
+def moves(cluster: ChosenCluster, output: str) -> None:
     """List volume moves with their progress or the reason they are waiting, and the old volumes that are kept.
 
     Example: moorings volume moves -n shop
     """
     from moorings_core.volumes.commands import verbs
 
-    cluster.run(lambda client: verbs.show(client, namespace, output))
+    scope = cluster.scope
+    cluster.run(lambda client: verbs.show(client, scope, output))
 
 
 @volume.command()
@@ -112,41 +114,26 @@ def moves(cluster: ChosenCluster, namespace: str, output: str) -> None:
 @NAMESPACE
 @with_dry_run
 @click.option("--timeout", type=Seconds(), default=120.0, show_default=True, help="how long to wait for the move to stop")
-def cancel(claim: str, cluster: ChosenCluster, namespace: str, dry_run: bool, output: str, timeout: float) -> None:
+def cancel(claim: str, cluster: ChosenCluster, dry_run: bool, output: str, timeout: float) -> None:
     """Cancel the move of a claim. If it has not switched yet, the claim keeps its volume and the new volume is deleted.
 
     Example: moorings volume cancel data-db-0
     """
     from moorings_core.volumes.commands import verbs
 
-    preview = cluster.announce(dry_run=dry_run, output=output)
-    cluster.run(lambda client: verbs.cancel(client, claim_key(claim, namespace), dry_run=dry_run, timeout=timeout, preview=preview))
+    preview = cluster.preview(output)
+    cluster.run(lambda client: verbs.cancel(client, claim_key(claim, cluster.namespace), dry_run=dry_run, timeout=timeout, preview=preview))
 
 
 @volume.command()
 @click.argument("claim", required=False)
 @with_cluster_options
 @NAMESPACE
-@click.option(
-    "--all",
-    "every",
-    is_flag=True,
-    allow_from_autoenv=False,
-    help="select all claims: in the namespace given by -n, or in all namespaces without -n",
-)
-@click.option("-A", "--all-namespaces", is_flag=True, allow_from_autoenv=False, help="with --all: in all namespaces")
+@click.option("--all", "every", is_flag=True, allow_from_autoenv=False, help="select all claims of the namespace")
+@ALL_NAMESPACES
 @with_dry_run
 @click.option("--timeout", type=Seconds(), default=120.0, show_default=True, help="how long to wait for each deletion")
-def forget(
-    claim: str | None,
-    cluster: ChosenCluster,
-    namespace: str,
-    every: bool,
-    timeout: float,
-    all_namespaces: bool,
-    dry_run: bool,
-    output: str,
-) -> None:
+def forget(claim: str | None, cluster: ChosenCluster, every: bool, timeout: float, dry_run: bool, output: str) -> None:
     """Release the old volumes of a moved claim. They are deleted unless their reclaim policy is Retain.
 
     Example: moorings volume forget data-db-0
@@ -155,14 +142,11 @@ def forget(
 
     if every == (claim is not None):
         raise click.UsageError("name one claim, or give --all")
-    is_scoped = click.get_current_context().get_parameter_source("namespace") is not ParameterSource.DEFAULT
-    if all_namespaces and (is_scoped or not every):
-        raise click.UsageError("-A needs --all, and can't be combined with -n or a claim")
-    if not namespace:
-        raise click.UsageError("-n is empty: name a namespace, or give --all -A for all of them")
-    key = None if claim is None else claim_key(claim, namespace)
-    scope = namespace if is_scoped else ""
-    preview = cluster.announce(dry_run=dry_run, output=output)
+    if cluster.all_namespaces and not every:
+        raise click.UsageError("-A needs --all, and can't be combined with a claim")
+    scope = cluster.scope
+    key = None if claim is None else claim_key(claim, cluster.namespace)
+    preview = cluster.preview(output)
     cluster.run(lambda client: forgetting.forget(client, key, timeout, namespace=scope, dry_run=dry_run, preview=preview))
 
 

@@ -18,7 +18,7 @@ from .backup_options import (
     with_repository,
     with_retention,
 )
-from .cluster_options import ChosenCluster, with_cluster, with_cluster_options
+from .cluster_options import ChosenCluster, unannounced, with_cluster, with_cluster_options
 from .move_options import given
 from .options import OUTPUT, with_dry_run
 from .volume_options import ANY_SECTOR_SIZE, MODES, NAMESPACE, claim_key, valid_size
@@ -43,7 +43,7 @@ from .volume_options import ANY_SECTOR_SIZE, MODES, NAMESPACE, claim_key, valid_
 @click.option("--time-zone", metavar="ZONE", help="with --schedule: the time zone, such as Europe/Berlin; default: UTC")
 @with_retention
 @NO_WAIT
-def backup(claims: list[str], cluster: ChosenCluster, namespace: str, wait: bool, **options: Any) -> None:
+def backup(claims: list[str], cluster: ChosenCluster, wait: bool, **options: Any) -> None:
     """Create an encrypted, incremental backup of claims at one instant, and print its ID.
 
     Where no snapshot can capture the instant, their pods are paused for a last round.
@@ -58,9 +58,8 @@ def backup(claims: list[str], cluster: ChosenCluster, namespace: str, wait: bool
     spec = given(live=options["live"], trustTimestamps=options["trust_timestamps"])
     spec |= given(schedule=options["schedule"], timeZone=options["time_zone"], keep=keep or None)
     spec |= given(maxPauseSeconds=options["max_pause"], samplePercent=options["sample"])
-    spec |= selection(claims, claim_key("any", namespace).namespace, options["pod"], all_claims=options["all_claims"])
-    cluster.announce()
-    cluster.run(lambda client: backups.back_up(client, namespace, options["address"], spec, wait=wait))
+    spec |= selection(claims, claim_key("any", cluster.namespace).namespace, options["pod"], all_claims=options["all_claims"])
+    cluster.run(lambda client: backups.back_up(client, cluster.namespace, options["address"], spec, wait=wait))
 
 
 @click.command("backups")
@@ -70,14 +69,15 @@ def backup(claims: list[str], cluster: ChosenCluster, namespace: str, wait: bool
 @click.option("--claim", metavar="NAME", default="", help="only the backups of claims with this name")
 @READING_NODE
 @OUTPUT
-def list_backups(cluster: ChosenCluster, namespace: str, claim: str, node: str, output: str, **options: Any) -> None:
+@unannounced
+def list_backups(cluster: ChosenCluster, claim: str, node: str, output: str, **options: Any) -> None:
     """List the backups in the repositories of a namespace.
 
     Example: moorings volume backups --from s3://bucket/db --password-file db.password
     """
     from moorings_core.volumes.commands import backup_listing
 
-    source = backup_listing.Source(claim_key("any", namespace).namespace, options["address"], node)
+    source = backup_listing.Source(claim_key("any", cluster.namespace).namespace, options["address"], node)
     cluster.run(lambda client: backup_listing.show(client, source, claim, output))
 
 
@@ -102,7 +102,7 @@ def list_backups(cluster: ChosenCluster, namespace: str, claim: str, node: str, 
 @click.option("--privileged", is_flag=True, help="also restore devices, setuid and setgid bits and file capabilities; for administrators")
 @ANY_SECTOR_SIZE
 @NO_WAIT
-def restore(backup_id: str, cluster: ChosenCluster, namespace: str, wait: bool, **options: Any) -> None:
+def restore(backup_id: str, cluster: ChosenCluster, wait: bool, **options: Any) -> None:
     """Restore a backup or a set into new or waiting claims. No pod starts with a claim before its data is complete.
 
     Example: moorings volume restore -n shop --latest
@@ -113,6 +113,7 @@ def restore(backup_id: str, cluster: ChosenCluster, namespace: str, wait: bool, 
         raise click.UsageError("give either the ID of a backup or a set, or --latest")
     if options["paths"] and not options["claim"]:
         raise click.UsageError("--path needs --as NAME, so that no pod mistakes a part of the data for all of it")
+    namespace = cluster.namespace
     claims = [claim_key(claim, namespace).name for claim in options["claims"]]
     name = claim_key(options["claim"] or "any", namespace).name
     spec = given(claimName=options["claim"] and name, storageClassName=options["storage_class"], size=options["size"])
@@ -122,7 +123,6 @@ def restore(backup_id: str, cluster: ChosenCluster, namespace: str, wait: bool, 
     source = backup_listing.Source(
         claim_key("any", options["from_namespace"] or namespace).namespace, options["address"], options["node"] or ""
     )
-    cluster.announce()
     cluster.run(lambda client: restores.restore(client, source, backup_id, namespace, spec, wait=wait, claims=claims))
 
 
@@ -133,15 +133,15 @@ def restore(backup_id: str, cluster: ChosenCluster, namespace: str, wait: bool, 
 @FROM
 @READING_NODE
 @with_dry_run
-def delete_backup(backup_id: str, cluster: ChosenCluster, namespace: str, node: str, dry_run: bool, output: str, **options: Any) -> None:
+def delete_backup(backup_id: str, cluster: ChosenCluster, node: str, dry_run: bool, output: str, **options: Any) -> None:
     """Delete a backup or a set from its repository, with the data that no other backup needs.
 
     Example: moorings volume delete-backup 3fa1c2d9
     """
     from moorings_core.volumes.commands import backup_listing
 
-    source = backup_listing.Source(claim_key("any", namespace).namespace, options["address"], node)
-    preview = cluster.announce(dry_run=dry_run, output=output)
+    source = backup_listing.Source(claim_key("any", cluster.namespace).namespace, options["address"], node)
+    preview = cluster.preview(output)
     cluster.run(lambda client: backup_listing.delete(client, source, backup_id, dry_run=dry_run, preview=preview))
 
 
@@ -153,7 +153,7 @@ def delete_backup(backup_id: str, cluster: ChosenCluster, namespace: str, node: 
 @click.option("--sample", metavar="PERCENT", type=click.IntRange(0, 100), default=100, help="read only this part of the data")
 @READING_NODE
 @OUTPUT
-def verify(backup_id: str, cluster: ChosenCluster, namespace: str, sample: int, node: str, output: str, **options: Any) -> None:
+def verify(backup_id: str, cluster: ChosenCluster, sample: int, node: str, output: str, **options: Any) -> None:
     """Read the repositories of a namespace, or one backup or set, and mark the backups that have lost data.
 
     Example: moorings volume verify -n shop --sample 10
@@ -162,8 +162,7 @@ def verify(backup_id: str, cluster: ChosenCluster, namespace: str, sample: int, 
 
     if backup_id and sample != 100:
         raise click.UsageError("--sample applies to whole repositories: leave it or the ID out")
-    source = backup_listing.Source(claim_key("any", namespace).namespace, options["address"], node)
-    cluster.announce()
+    source = backup_listing.Source(claim_key("any", cluster.namespace).namespace, options["address"], node)
     cluster.run(lambda client: backup_listing.verify(client, source, backup_id, sample, output))
 
 

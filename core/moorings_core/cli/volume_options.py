@@ -7,11 +7,13 @@ from typing import TYPE_CHECKING
 
 import click
 
+from .cluster_options import namespace_option
+
 if TYPE_CHECKING:
     from moorings_core.ports.objects import Key
 
 MODES = ("ReadWriteOnce", "ReadWriteOncePod", "ReadWriteMany", "ReadOnlyMany")
-NAMESPACE = click.option("-n", "--namespace", default="default", show_default=True, help="the namespace of the claim")
+NAMESPACE = namespace_option("the namespace of the claim")
 ANY_SECTOR_SIZE = click.option("--allow-sector-size-change", is_flag=True, help="let a raw block volume get another logical sector size")
 
 

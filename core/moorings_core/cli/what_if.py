@@ -19,11 +19,10 @@ from moorings_core.client.http import HttpClient
 from moorings_core.kubernetes.scheduler.offline import OfflineScheduler
 
 from .capacity_options import SCHEDULER_CONFIG, SEED, SVG
-from .cluster_options import LAB_ARGUMENT, ChosenCluster, Default, choosing_cluster
+from .cluster_options import ChosenCluster, namespace_option, with_cluster
 from .options import TEXT_OUTPUT
 
 DOES_NOT_FIT = 5
-NAME = click.option("--name", envvar=["MOORINGS_LAB_NAME", "MOORINGS_WHAT_IF_LAB"], metavar="LAB", help="the lab")
 
 
 @click.command()
@@ -41,9 +40,8 @@ NAME = click.option("--name", envvar=["MOORINGS_LAB_NAME", "MOORINGS_WHAT_IF_LAB
     metavar="N[,KEY=VALUE...]",
     help="simulate adding nodes; the keys are like, label, taint, or a resource such as cpu",
 )
-@click.option("-n", "--namespace", help="the namespace for manifests that name none; default: the kubeconfig's namespace")
-@LAB_ARGUMENT
-@choosing_cluster(Default.USER_KUBECONFIG, name=NAME)
+@namespace_option("the namespace for manifests that name none")
+@with_cluster
 @SCHEDULER_CONFIG
 @SEED
 @TEXT_OUTPUT
@@ -54,7 +52,6 @@ def command(
     drain: Sequence[str],
     remove_nodes: Sequence[str],
     add_nodes: Sequence[str],
-    namespace: str | None,
     cluster: ChosenCluster,
     scheduler_config: str | None,
     seed: int,
@@ -72,7 +69,7 @@ def command(
     if replicas is not None and not files:
         raise click.UsageError("--replicas needs --add")
     scenario = Scenario([each for file in files for each in manifests.read(file)], replicas, drain, remove_nodes, add_nodes, seed=seed)
-    found = cluster.run(lambda client: _ask(client, scenario, namespace, scheduler_config))
+    found = cluster.run(lambda client: _ask(client, scenario, cluster.namespace, scheduler_config))
     report = what_if_report.document(found)
     click.echo(json.dumps(report, indent=2) if output == "json" else what_if_report.text(report))
     if svg:
@@ -81,13 +78,13 @@ def command(
         raise SystemExit(DOES_NOT_FIT)
 
 
-async def _ask(client: HttpClient, scenario: Scenario, namespace: str | None, scheduler_config: str | None) -> Answer:
+async def _ask(client: HttpClient, scenario: Scenario, namespace: str, scheduler_config: str | None) -> Answer:
     begun = time.perf_counter()
     await require_served(client, scenario.manifests)
     with snapshot.without_collector():
         used, notes = await profiles.of_cluster(client, scheduler_config)
         cluster = await snapshot.take(client, OfflineScheduler().resources)
         read = time.perf_counter() - begun
-        found = await answer(replace(scenario, namespace=namespace or client.credentials.namespace), cluster, used)
+        found = await answer(replace(scenario, namespace=namespace), cluster, used)
         gc.freeze()  # the process is about to end: else the next collection and the last one would walk through it all
     return replace(found, notes=notes + found.notes, seconds={"read": read, **found.seconds})

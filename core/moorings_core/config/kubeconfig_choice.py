@@ -30,8 +30,8 @@ class Labs(Protocol):
     def lab_of(self, kubeconfig: Path) -> str | None:
         """Return the lab that a kubeconfig's current context leads to, if any."""
 
-    def has_lab_for(self, declared: str) -> bool:
-        """Whether the lab of a cluster file with this metadata.name exists."""
+    def exists(self, lab: str) -> bool:
+        """Whether this machine has a lab of that name."""
 
     def cluster_name(self, lab: str) -> str:
         """Return the metadata.name of a lab's cluster file."""
@@ -57,8 +57,8 @@ class Labs(Protocol):
     async def prepare_storage(self, lab: str | None, backend: str, parameters: Mapping[str, object], *, dry_run: bool) -> dict[str, object]:
         """Return the parameters that a storage backend has in a lab, and start the servers that the lab provides for it."""
 
-    def site(self, lab: str | None, text: str, source: str) -> Any:
-        """Return the `operations.apply.site.Site` of the lab that a cluster file is meant for."""
+    def site(self, lab: str, text: str, source: str) -> Any:
+        """Return the `clusters.apply.site.Site` of a lab that is to follow a cluster file."""
 
     def topologies(self) -> dict[str, Path]:
         """Return the bundled cluster files by name."""

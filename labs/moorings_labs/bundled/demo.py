@@ -3,7 +3,6 @@
 It leaves the lab up for its user to try; run again, it does everything again on the lab that is there.
 """
 
-import os
 import shlex
 import subprocess
 import sys
@@ -21,7 +20,6 @@ from moorings_labs.rootless import entry
 
 from .bundled_files import place
 
-NAME = os.environ.get("MOORINGS_LAB_NAME", "demo")
 REQUESTS = """
 all=0 failed=0
 while [ ! -e /tmp/stop ]; do
@@ -40,7 +38,7 @@ class NotUp(NotShown):
     """The lab could not be created."""
 
 
-def main(name: str = NAME) -> None:
+def main(name: str) -> None:
     """Run the demo; exit code 1 where something does not hold."""
     try:
         demo(Cluster(name))
@@ -183,10 +181,3 @@ def _hello(lab: Cluster) -> dict[str, str]:
 def _claim(holds: bool, otherwise: str) -> None:
     if not holds:
         raise NotShown(otherwise)
-
-
-LABS = place("topologies").parent
-"""The directory with topologies/ and examples/, for scripts of release 94d2a0b"""
-
-if __name__ == "__main__":
-    main()

@@ -7,10 +7,8 @@ from pathlib import Path
 import click
 
 from moorings_core.cli.cluster_file_argument import ClusterFile
-from moorings_core.cli.host_options import is_given
+from moorings_core.cli.cluster_options import ChosenCluster, unannounced, with_cluster
 from moorings_core.cli.options import OUTPUT
-
-from . import lab_argument
 
 
 @click.command()
@@ -21,9 +19,10 @@ from . import lab_argument
     type=ClusterFile(),
     help="show the addresses that `up` would assign for this cluster file, without creating a lab",
 )
-@lab_argument.with_lab
+@with_cluster
 @OUTPUT
-def addresses(file: Path | None, name: str | None, output: str) -> None:
+@unannounced
+def addresses(file: Path | None, cluster: ChosenCluster, output: str) -> None:
     """Show the addresses of a lab's nodes, hosts and routers. Example: moorings addresses -f two-racks"""
     from moorings_core.base.terminal.output import Row, show
     from moorings_core.base.terminal.progress import say
@@ -35,9 +34,7 @@ def addresses(file: Path | None, name: str | None, output: str) -> None:
     from moorings_labs.topology import derivation, listing
 
     config = load_text(read_valid(file) if file else "", str(file))
-    if file and not any(map(is_given, ("lab", "name", "kubeconfig_file", "context_name"))):
-        name = None  # as in `up`, the file goes before KUBECONFIG
-    name = lab_argument.for_up(name, config.name)[0] if file else lab_argument.resolve(name)
+    name = config.name if file and not cluster.is_explicit else cluster.required_lab()  # as `up` names its lab
     if file and layout.load(name) is None:
         topology = derivation.derive(preflight.choose(name, config, network.used()), config)
     else:

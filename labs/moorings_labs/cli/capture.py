@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from . import lab_argument
+from moorings_core.cli.cluster_options import ChosenCluster, with_cluster_options
+
 from .instrument_options import NAMESPACE, hide_warnings, printable, seconds
 
 if TYPE_CHECKING:
@@ -38,9 +39,9 @@ BATCH = 200
 @click.option("-c", "--count", default=0, help="stop after this many packets")
 @click.option("--duration", callback=seconds, metavar="DURATION", help="stop after this time; default: run until Ctrl-C")
 @NAMESPACE
-@lab_argument.with_lab_options
+@with_cluster_options
 def capture(
-    target: str, words: tuple[str, ...], interface: str, file: Path | None, count: int, duration: float, namespace: str, name: str | None
+    target: str, words: tuple[str, ...], interface: str, file: Path | None, count: int, duration: float, cluster: ChosenCluster
 ) -> None:
     """Capture packets on a node, host, router, switch, pod/NAME or link A:B.
 
@@ -54,8 +55,8 @@ def capture(
     if file and (not file.parent.is_dir() or str(file) == "-"):
         raise click.BadParameter(f"{file} must be a file in a directory that exists", param_hint="--write")
     hide_warnings()
-    lab = Cluster(lab_argument.resolve(name))
-    with ended_by_signals(), lab.capture(target, " ".join(words), interface=interface, count=count, namespace=namespace) as packets:
+    lab = Cluster(cluster.required_lab())
+    with ended_by_signals(), lab.capture(target, " ".join(words), interface=interface, count=count, namespace=cluster.namespace) as packets:
         with suppress(KeyboardInterrupt):
             click.echo(f"listening on {target}: {', '.join(packets.interfaces)}", err=True)
             _follow(packets, count, duration, is_printing=file is None)

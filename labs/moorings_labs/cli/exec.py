@@ -7,8 +7,9 @@ import sys
 import click
 
 from moorings_core.base.terminal.signals import become_inside
+from moorings_core.cli.cluster_options import ChosenCluster, unannounced, with_cluster_options
 
-from .lab_argument import NODE, with_lab_options
+from .lab_argument import NODE
 
 TERMINAL = ("-i", "-t", "-it", "-ti")
 """Flags with which docker and kubectl allocate a terminal; accepted and ignored: the command always has the user's own"""
@@ -17,9 +18,10 @@ TERMINAL = ("-i", "-t", "-it", "-ti")
 @click.command(context_settings={"ignore_unknown_options": True})
 @NODE
 @click.argument("command", nargs=-1, required=True)
-@with_lab_options
+@with_cluster_options
 @click.option("--container", default="", help="the container of a pod; default: the one that kubectl takes")
-def exec_(node_name: str, command: tuple[str, ...], name: str | None, container: str = "") -> None:
+@unannounced
+def exec_(node_name: str, command: tuple[str, ...], cluster: ChosenCluster, container: str = "") -> None:
     """Run a command inside a node, host, router, switch or pod, and exit with its exit code.
 
     In place of NODE, name a pod as for faults: web, pod/web, shop/pod/web, app=web, deploy/web or svc/web. Of several pods, the first
@@ -30,20 +32,18 @@ def exec_(node_name: str, command: tuple[str, ...], name: str | None, container:
     from moorings_core.ports.topology import MAIN_SWITCH
     from moorings_labs.egress import node_settings
     from moorings_labs.faults import clocks
-    from moorings_labs.lab import find_lab
     from moorings_labs.node import node_namespaces
 
     from . import lab_argument
 
     if node_name in TERMINAL and len(command) > 1:
         node_name, command = command[0], command[1:]
-    name, node = lab_argument.target_of(node_name, name)
-    lab = find_lab(name)
+    lab, node, namespace = lab_argument.find_target(node_name, cluster)
     words = command[1:] if command[0] == "--" else command
     if node not in (MAIN_SWITCH, *lab.state.devices, *dict(lab.state.nodes)):
         from . import pod_exec
 
-        if target := pod_exec.find(lab, node, container):
+        if target := pod_exec.find(lab, node, namespace, container):
             sys.exit(pod_exec.run(target, words))
     if container:
         raise click.UsageError(f"--container is for pods, and {node} is none; put the command's own options after --")

@@ -8,10 +8,12 @@ from pathlib import Path
 
 import click
 
+from moorings_core.base.terminal.plan_review import Preview
 from moorings_core.base.terminal.plans import Method, PlanStep
+from moorings_core.cli.cluster_options import ChosenCluster, with_cluster
 from moorings_core.cli.options import Group, with_dry_run
 
-from .lab_argument import with_lab, with_lab_argument
+from .lab_argument import with_lab_argument
 
 
 @click.group(cls=Group)
@@ -21,9 +23,9 @@ def export() -> None:
 
 @export.command()
 @click.argument("directory", required=False, type=click.Path(file_okay=False, path_type=Path))
-@with_lab
+@with_cluster
 @with_dry_run
-def logs(directory: Path | None, name: str | None, dry_run: bool = False, output: str = "text") -> None:
+def logs(directory: Path | None, cluster: ChosenCluster, dry_run: bool = False, output: str = "text") -> None:
     """Write a lab's logs, objects, routes, rules, captures and timeline to a directory; print its path.
 
     The values of Secrets are left out; logs and captures are not redacted. Example: moorings export logs ./logs
@@ -34,13 +36,10 @@ def logs(directory: Path | None, name: str | None, dry_run: bool = False, output
     from moorings_labs.diagnostics import export as exporting
     from moorings_labs.lab import find_lab
 
-    from . import lab_argument
-
-    lab = find_lab(lab_argument.resolve(name))
-    preview = lab_argument.announce_lab(lab.state.name, dry_run=dry_run, output=output)
+    lab = find_lab(cluster.required_lab())
     if dry_run:
         change = exporting.preview(directory) if directory else "write to a new temporary directory"
-        preview.show(PlanStep("logs", change, Method.CREATE))
+        Preview(f"lab {lab.state.name}", output=output).show(PlanStep("logs", change, Method.CREATE))
         return
     target = directory or Path(tempfile.mkdtemp(prefix=f"moorings-{lab.state.name}-"))
     for problem in asyncio.run(exporting.logs(lab, target)):

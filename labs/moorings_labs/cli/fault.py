@@ -6,18 +6,16 @@ import sys
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
+from moorings_core.cli.cluster_options import ChosenCluster, Verb, namespace_option, unannounced, with_cluster, with_cluster_options
 from moorings_core.cli.option_types import ChoiceWithSynonyms, Percent, Seconds, WholePercent, WholeSeconds
 from moorings_core.cli.options import OUTPUT, WAIT, with_dry_run
 from moorings_labs.faults.keywords import OPTIONS_BY_KIND, Choice, Number, Option, flag
 
-from .lab_argument import Verb, announce_lab, complete_nodes, one_of, resolve, with_lab, with_lab_options
-
-if TYPE_CHECKING:
-    from moorings_labs.lab import Lab
+from .lab_argument import complete_nodes, find_target
 
 NETWORK_KINDS = (
     *("partition", "reject", "reset", "loss", "delay", "rate", "corrupt", "duplicate", "reorder"),
@@ -72,27 +70,21 @@ def _parsed(option: Option, context: click.Context, parameter: click.Parameter, 
 
 
 def _click_option(name: str, option: Option) -> Callable[[Verb], Verb]:
-    spellings = ["-n", flag(name)] if name == "namespace" else [flag(name)]
+    if name == "namespace":
+        return namespace_option(option.help)
     if option.parser is bool:
-        return click.option(*spellings, is_flag=True, help=option.help)
+        return click.option(flag(name), is_flag=True, help=option.help)
     # For click, even a default of None satisfies a required option.
     presence: dict[str, Any] = (
         {"required": True} if option.is_required else {"default": option.default, "show_default": bool(option.default)}
     )
     return click.option(
-        *spellings, type=_click_type(option), callback=partial(_parsed, option), metavar=option.metavar, help=option.help, **presence
+        flag(name), type=_click_type(option), callback=partial(_parsed, option), metavar=option.metavar, help=option.help, **presence
     )
 
 
-def _target(text: str, name: str | None, *, is_of_cloud: bool = False) -> tuple[Lab, str]:
-    from moorings_labs.faults.target_names import split_lab
-    from moorings_labs.lab import find_lab
-
-    prefix, target = split_lab(text, is_of_cloud=is_of_cloud)
-    return find_lab(resolve(one_of(prefix, name))), target
-
-
-def _inject(kind: str, node_name: str, name: str | None, dry_run: bool = False, output: str = "text", **values: object) -> None:
+def _inject(kind: str, node_name: str, cluster: ChosenCluster, dry_run: bool = False, output: str = "text", **values: object) -> None:
+    from moorings_core.base.terminal.plan_review import Preview
     from moorings_core.base.terminal.progress import say
     from moorings_labs.faults import cloud, file_damage, flushing, injection, listing, planning, processes
 
@@ -101,14 +93,15 @@ def _inject(kind: str, node_name: str, name: str | None, dry_run: bool = False, 
         request = planning.build_request(kind, node_name, given)
     except processes.FaultError as error:
         raise click.UsageError(str(error)) from None
-    lab, target = _target(node_name, name, is_of_cloud=kind in cloud.KINDS)
-    preview = announce_lab(lab.state.name, dry_run=dry_run, output=output)
+    lab, target, namespace = find_target(node_name, cluster, is_of_cloud=kind in cloud.KINDS)
+    request = replace(request, target=target, namespace=namespace)
+    preview = Preview(f"lab {lab.state.name}", output=output)
     if not dry_run:
-        record = injection.inject(lab, replace(request, target=target))
+        record = injection.inject(lab, request)
         click.echo(record.id)
         if caveat := listing.caveat(lab, record):
             say(f"note: {caveat}")
-    elif kind != "flush" and (record := planning.plan(lab, replace(request, target=target))).pods:
+    elif kind != "flush" and (record := planning.plan(lab, request)).pods:
         file_damage.show(lab, record, preview)
     elif kind == "truncate":
         processes.truncate(lab, target, request.options.program, request.options.file, dry_run=True, preview=preview)
@@ -122,7 +115,7 @@ def _verb(kind: str, description: str, example: str, *, has_dry_run: bool = Fals
         verb = with_dry_run(verb)
     for name, option in reversed(OPTIONS_BY_KIND[kind].items()):
         verb = _click_option(name, option)(verb)
-    verb = with_lab_options(verb)
+    verb = with_cluster_options(verb)
     verb = click.argument("node_name", metavar="[LAB/]TARGET", shell_complete=complete_nodes)(verb)
     return fault.command(kind, help=f"{description}\n\nExample: moorings fault {kind} {example}")(verb)
 
@@ -165,10 +158,11 @@ throttle = _verb("throttle", "Fail API calls to the lab's cloud with rate limit 
 
 
 @fault.command("list")
-@with_lab
+@with_cluster
 @click.option("-a", "--all", "with_ended", is_flag=True, help="also list faults that have ended")
 @OUTPUT
-def list_(name: str | None, with_ended: bool, output: str) -> None:
+@unannounced
+def list_(cluster: ChosenCluster, with_ended: bool, output: str) -> None:
     """List the faults of a lab and what they affect.
 
     Example: moorings fault list --all
@@ -178,7 +172,7 @@ def list_(name: str | None, with_ended: bool, output: str) -> None:
     from moorings_labs.faults import injection, listing
     from moorings_labs.lab import find_lab
 
-    lab = find_lab(resolve(name))
+    lab = find_lab(cluster.required_lab())
     injection.sweep(lab, timeout=0)
     faults = listing.faults_of(lab, with_ended=with_ended)
     columns = listing.WIDE_COLUMNS if output == "wide" else listing.COLUMNS
@@ -191,21 +185,20 @@ def list_(name: str | None, with_ended: bool, output: str) -> None:
 
 @fault.command()
 @click.argument("node_name", metavar="[[LAB/]ID|TARGET]", default="")
-@with_lab_options
+@with_cluster_options
 @click.option(
     "--kind", "kinds", type=click.Choice(KINDS), multiple=True, metavar="KIND", help="heal only faults of this kind; may be repeated"
 )
 @WAIT
 @click.option("--id", "fault_id", help="heal the fault with this ID, even if a node has the same name")
-def heal(node_name: str, name: str | None, kinds: tuple[str, ...], wait: float, fault_id: str | None = None) -> None:
+def heal(node_name: str, cluster: ChosenCluster, kinds: tuple[str, ...], wait: float, fault_id: str | None = None) -> None:
     """Heal one fault, the faults of a target, or all faults. It also starts nodes that are powered off.
 
     Example: moorings fault heal f1
     """
     from moorings_labs.faults import healing
 
-    lab, target = _target(node_name, name)
-    announce_lab(lab.state.name)
+    lab, target, _ = find_target(node_name, cluster)
     if fault_id is None:
         healing.heal_named(lab, target, kinds, wait)
     elif target:

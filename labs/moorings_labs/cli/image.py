@@ -8,9 +8,8 @@ from typing import TYPE_CHECKING
 
 import click
 
+from moorings_core.cli.cluster_options import ChosenCluster, with_cluster_options
 from moorings_core.cli.options import OUTPUT, Group
-
-from .lab_argument import with_lab_options
 
 if TYPE_CHECKING:
     from moorings_core.base.terminal.output import Row
@@ -42,9 +41,9 @@ def build(name: str, sources: tuple[str, ...], archive: Path) -> None:
 
 @image.command()
 @click.argument("images", nargs=-1, required=True, metavar="IMAGE...")
-@with_lab_options
+@with_cluster_options
 @OUTPUT
-def load(images: tuple[str, ...], name: str | None, output: str) -> None:
+def load(images: tuple[str, ...], cluster: ChosenCluster, output: str) -> None:
     """Import images into every node, including nodes that start later.
 
     An image is an archive, an OCI directory, or the name of an image in this machine's docker, podman or containerd.
@@ -52,20 +51,14 @@ def load(images: tuple[str, ...], name: str | None, output: str) -> None:
 
     Example: moorings image load web:dev db.tar
     """
-    import_images(images, name, output)
-
-
-def import_images(images: tuple[str, ...], name: str | None, output: str) -> None:
-    """Import images, and print a row for each node."""
     from moorings_core.base.terminal.output import show
     from moorings_labs.lab import find_lab
     from moorings_labs.lifecycle import image_loading
 
-    from . import image_arguments, lab_argument
+    from . import image_arguments
 
-    images, name = image_arguments.words(images, name)
-    lab = find_lab(lab_argument.resolve(name))
-    lab_argument.announce_lab(lab.state.name)
+    images, name = image_arguments.words(images)
+    lab = find_lab(cluster.with_lab(name).required_lab())
     lab.distribution.require("image load")
     done = asyncio.run(image_loading.load(lab, images))
     rows: list[Row] = [{"name": node, "state": "loaded" if loaded else "off"} for node, loaded in done.items()]

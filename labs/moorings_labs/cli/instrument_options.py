@@ -8,20 +8,14 @@ import warnings
 import click
 
 from moorings_core.base.values.durations import flag_seconds
+from moorings_core.cli.cluster_options import namespace_option
 
-NAMESPACE = click.option(
-    "-n", "--namespace", default="default", show_default=True, help="the namespace of pods and Services that are named without a namespace"
-)
-
-
-def parse_seconds(text: str) -> float | None:
-    """Return the seconds of a duration or a bare number; None for anything else."""
-    return flag_seconds(text)
+NAMESPACE = namespace_option("the namespace of pods and Services that are named without a namespace")
 
 
 def seconds(context: click.Context, parameter: click.Parameter, text: str | None) -> float:
     """Read a duration, or a number of seconds; without one there is no end."""
-    value = math.inf if text is None else parse_seconds(text)
+    value = math.inf if text is None else flag_seconds(text)
     if value is None:
         raise click.BadParameter(f"{text!r} is not a duration such as 500ms, 10s or 2m")
     return value

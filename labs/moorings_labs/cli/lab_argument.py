@@ -1,4 +1,4 @@
-"""The lab argument of commands: NAME, --name NAME or LAB/NODE; default: the lab that `up` created without a name.
+"""The lab argument of commands: LAB or LAB/NODE, and the default lab, which `up` creates when it gets no name.
 
 Core's verbs reach labs through this module (`kubeconfig_choice.Labs`). Only click is imported here, as in `cli`.
 """
@@ -6,21 +6,22 @@ Core's verbs reach labs through this module (`kubeconfig_choice.Labs`). Only cli
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
+from click.core import ParameterSource
 from click.shell_completion import CompletionItem
 
-from moorings_core.cli import cluster_options
-from moorings_core.cli.cluster_options import one_of as one_of
+from moorings_core.cli.cluster_choice import LAB_VARIABLE
+from moorings_core.cli.cluster_options import LAB_ARGUMENT, ChosenCluster, Verb, complete_lab
 
 if TYPE_CHECKING:
     from moorings_core.base.terminal.plan_review import Preview
     from moorings_core.clusters.apply.site import Site
+    from moorings_labs.lab import Lab
 
-Verb = Callable[..., Any]
 DEFAULT = "moorings"
 
 
@@ -36,35 +37,39 @@ def complete_nodes(context: click.Context, parameter: click.Parameter, incomplet
     from moorings_core.ports.errors import MooringsError
     from moorings_labs import layout
 
+    flags = context.params
+    cluster = ChosenCluster(flags.get("name"), flags.get("kubeconfig"), flags.get("context"), must_announce=False)
     try:
-        state = layout.load(resolve(context.params.get("name")))
+        state = layout.load(cluster.required_lab())
         return [CompletionItem(node) for node, _ in (state.nodes if state else ()) if node.startswith(incomplete)]
-    except (MooringsError, OSError):
+    except (MooringsError, OSError, click.UsageError):
         return []
 
 
-OPTION = cluster_options.LAB_OPTION
-with_lab_options = cluster_options.with_lab_options
-ARGUMENT = cluster_options.LAB_ARGUMENT
+NAME = click.option(
+    "--name",
+    envvar=LAB_VARIABLE,
+    metavar="LAB",
+    shell_complete=complete_lab,
+    help="the lab; default: the one created by `up` without a name",
+)
 NODE = click.argument("node_name", metavar="[LAB/]NODE", shell_complete=complete_nodes)
 
 
 def with_lab_argument(verb: Verb) -> Verb:
     """Give a verb its lab as `name`: from its last word or from --name, None without either.
 
-    It is for the verbs that create or delete a lab or its context. `up` switches the current context, so that must not choose for them.
+    It is for the verbs that create or delete a lab or its context, so the current context must not choose for them.
     """
 
     @functools.wraps(verb)
     def called(*words: Any, name: str | None, lab: str | None, **options: Any) -> Any:
-        return verb(*words, name=one_of(lab, name), **options)
+        is_flag = click.get_current_context().get_parameter_source("name") is ParameterSource.COMMANDLINE
+        if is_flag and lab not in (None, name):
+            raise click.UsageError(f"two labs are named, {lab!r} and {name!r}: leave one out")
+        return verb(*words, name=name if lab is None else lab, **options)
 
-    return ARGUMENT(OPTION(called))
-
-
-def with_lab(verb: Verb) -> Verb:
-    """Give a verb the lab that [LAB], the options or the environment choose, as `name`; None means the default lab."""
-    return ARGUMENT(with_lab_options(verb))
+    return LAB_ARGUMENT(NAME(called))
 
 
 def announce_lab(name: str, *, dry_run: bool = False, output: str = "text") -> Preview:
@@ -82,10 +87,11 @@ def lab_of(kubeconfig: Path) -> str | None:
     return lab_identity.lab_of(kubeconfig)
 
 
-def has_lab_for(declared: str) -> bool:
-    """Whether the lab of a cluster file with this metadata.name exists."""
-    name, _ = for_up(None, declared)
-    return name in names()
+def exists(lab: str) -> bool:
+    """Whether this machine has a lab of that name. Raises BrokenState, NotRoot."""
+    from moorings_labs import layout
+
+    return layout.load(lab) is not None
 
 
 def cluster_name(lab: str) -> str:
@@ -140,7 +146,7 @@ def kubeconfig(lab: str | None) -> Path:
     try:
         found = read_lab(resolve(lab))
     except NoSuchLab as error:
-        raise NoSuchLab(f"{error}. For a cluster that is not a lab, pass --kubeconfig") from None
+        raise NoSuchLab(f"{error}. For a cluster that is not a lab, pass --kubeconfig, or run this as root on its server") from None
     need_server(found)
     return found.layout.kubeconfig
 
@@ -202,17 +208,17 @@ async def prepare_storage(lab: str | None, backend: str, parameters: Mapping[str
     return completed
 
 
-def site(lab: str | None, text: str, source: str) -> Site:
-    """Return the lab that a cluster file is meant for, for `moorings apply` and `diff`. Raises ConfigError, LabError, BadName."""
+def site(lab: str, text: str, source: str) -> Site:
+    """Return a lab that is to follow a cluster file, for `moorings apply` and `diff`. Raises ConfigError, LabError, BadName."""
     from moorings_labs.lifecycle import lab_lifecycle, rootless_limits, whole_lab_site
     from moorings_labs.rootless import entry
 
     from . import like_options
 
     entry.join_existing()
-    name, _ = for_up(lab, lab_lifecycle.check(text, source).name)
-    text = rootless_limits.with_default_storage(with_its_kubernetes(name, text))
-    return whole_lab_site.site_of(name, like_options.completed(name, text), source)
+    lab_lifecycle.check(text, source)
+    text = rootless_limits.with_default_storage(with_its_kubernetes(lab, text))
+    return whole_lab_site.site_of(lab, like_options.completed(lab, text), source)
 
 
 def topologies() -> dict[str, Path]:
@@ -222,34 +228,19 @@ def topologies() -> dict[str, Path]:
     return cluster_files.by_name()
 
 
-def node_of(text: str, name: str | None) -> tuple[str, str]:
-    """Return the lab and the node that [LAB/]NODE and --name mean. Raises UsageError, BadName."""
+def node_of(text: str, cluster: ChosenCluster) -> tuple[str, str]:
+    """Return the lab and the node that [LAB/]NODE and the options choose. Raises UsageError, BadName."""
     from moorings_labs.lifecycle import name_validation
 
     lab, node = name_validation.split_node(text)
-    return resolve(one_of(lab, name)), node
+    return cluster.with_lab(lab).required_lab(), node
 
 
-def target_of(text: str, name: str | None) -> tuple[str, str]:
-    """As `node_of`, for a text that may also name pods, a workload or a Service. Raises UsageError, BadName."""
+def find_target(text: str, cluster: ChosenCluster, *, is_of_cloud: bool = False) -> tuple[Lab, str, str]:
+    """Return the lab, the target and the namespace that [LAB/]TARGET and the options choose. Raises UsageError, LabError, BadName."""
     from moorings_labs.faults import target_names
+    from moorings_labs.lab import find_lab
 
-    lab, target = target_names.split_lab(text)
-    return resolve(one_of(lab, name)), target
-
-
-def for_up(given: str | None, declared: str) -> tuple[str, bool]:
-    """Return the name of the lab that `up` makes or finishes, and whether the command line gave no name.
-
-    declared: the metadata.name of its cluster file. A lab "moorings" that was made from a file of that name is this lab: files did not
-    name labs in the first release.
-    """
-    from moorings_labs import layout
-    from moorings_labs.lab import read_lab
-    from moorings_labs.lifecycle import name_validation
-
-    if given is not None:
-        return (given if layout.load(given) is not None else name_validation.check_lab(given)), False
-    if layout.load(declared) is None and layout.load(DEFAULT) is not None and read_lab(DEFAULT).config.name == declared:
-        return DEFAULT, True
-    return declared, True
+    prefix, target = target_names.split_lab(text, is_of_cloud=is_of_cloud)
+    cluster = cluster.with_lab(prefix)
+    return find_lab(cluster.required_lab()), target, cluster.namespace

@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from . import lab_argument
+from moorings_core.cli.cluster_options import ChosenCluster, Verb
+
 from .instrument_options import NAMESPACE, hide_warnings, seconds
 
 if TYPE_CHECKING:
@@ -46,14 +47,16 @@ OPTIONS = (
 )
 
 
-def with_options(verb: lab_argument.Verb) -> lab_argument.Verb:
+def with_options(verb: Verb) -> Verb:
     """Give a verb the keyword arguments of `run`."""
     for option in reversed(OPTIONS):
         verb = option(verb)
     return verb
 
 
-def run(url: str, name: str | None, output: str, *, source: str | None, duration: float, headers: tuple[str, ...], **options: Any) -> None:
+def run(
+    url: str, cluster: ChosenCluster, output: str, *, source: str | None, duration: float, headers: tuple[str, ...], **options: Any
+) -> None:
     """Send, print the report, and exit with 1 if a request failed or the rate was not held. options: those of `Cluster.load`."""
     from moorings_core.base.terminal.signals import ended_by_signals
     from moorings_labs.cluster import Cluster
@@ -66,8 +69,12 @@ def run(url: str, name: str | None, output: str, *, source: str | None, duration
         raise click.BadParameter("it must be more than 0", param_hint="--duration")
     fields = {key: value.strip() for key, value in (header.split(":", 1) for header in headers)}
     hide_warnings()
-    lab = Cluster(lab_argument.resolve(name))
-    with ended_by_signals(), lab.load(url, source, headers=fields, **options) as load, suppress(KeyboardInterrupt):
+    lab = Cluster(cluster.required_lab())
+    with (
+        ended_by_signals(),
+        lab.load(url, source, headers=fields, namespace=cluster.namespace, **options) as load,
+        suppress(KeyboardInterrupt),
+    ):
         click.echo(f"sending from {source} to {load.address}", err=True)
         while (rest := duration - load.report.seconds) > 0:
             time.sleep(min(rest, POLL_SECONDS))

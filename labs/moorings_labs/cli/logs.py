@@ -5,16 +5,16 @@ from __future__ import annotations
 import click
 
 from moorings_core.base.terminal.signals import become
-
-from .lab_argument import with_lab_options
+from moorings_core.cli.cluster_options import ChosenCluster, unannounced, with_cluster_options
 
 
 @click.command()
 @click.argument("what", metavar="[LAB/]NODE|COMPONENT")
-@with_lab_options
+@with_cluster_options
 @click.option("-f", "--follow", is_flag=True, help="keep printing new lines")
 @click.option("--tail", default=200, show_default=True, help="the number of recent lines to show")
-def logs(what: str, name: str | None, follow: bool, tail: int) -> None:
+@unannounced
+def logs(what: str, cluster: ChosenCluster, follow: bool, tail: int) -> None:
     """Show the logs of a node (all its programs) or of one program, such as server, agent, containerd, etcd, kubelet or scheduler.
 
     Example: moorings logs node-1
@@ -25,7 +25,7 @@ def logs(what: str, name: str | None, follow: bool, tail: int) -> None:
 
     from . import lab_argument
 
-    name, what = lab_argument.node_of(what, name)
+    name, what = lab_argument.node_of(what, cluster)
     lab = find_lab(name)
     every = sorted(lab.layout.root.glob("nodes/*/logs/*.log"))
     of_node = what in dict(lab.state.nodes)

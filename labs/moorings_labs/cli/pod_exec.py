@@ -16,11 +16,11 @@ from moorings_labs.node import container_exec
 from moorings_labs.node.container_exec import Container
 
 
-def find(lab: Lab, text: str, container: str) -> Container | None:
+def find(lab: Lab, text: str, namespace: str, container: str) -> Container | None:
     """Return the container that a text means, or None for a bare name that no pod has. Raises LabError."""
     if not name_grammar.parse(text) and not endpoints.pods(lab, name=text):
         return None
-    pod = endpoints.resolve(lab, text)
+    pod = endpoints.resolve(lab, text, namespace)
     return pod_selection.container(lab, pod.name, pod.namespace, container)
 
 

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 import click
 
+from moorings_core.cli.cluster_options import ChosenCluster, with_cluster_options
 from moorings_core.cli.options import TEXT_OUTPUT
 
-from . import lab_argument
 from .instrument_options import NAMESPACE, printable, seconds
 
 if TYPE_CHECKING:
@@ -30,9 +30,9 @@ if TYPE_CHECKING:
     help="how long to wait for replies; 0: expect no replies",
 )
 @NAMESPACE
-@lab_argument.with_lab_options
+@with_cluster_options
 @TEXT_OUTPUT
-def send(source: str, packets: tuple[str, ...], interface: str, timeout: float, namespace: str, name: str | None, output: str) -> None:
+def send(source: str, packets: tuple[str, ...], interface: str, timeout: float, cluster: ChosenCluster, output: str) -> None:
     """Send crafted packets from a node, host, router or pod, and show the replies.
 
     Write a packet as in scapy, with literal values. The exit code is 1 if a packet gets no reply.
@@ -41,7 +41,7 @@ def send(source: str, packets: tuple[str, ...], interface: str, timeout: float, 
     """
     from moorings_labs.cluster import Cluster
 
-    answers = Cluster(lab_argument.resolve(name)).send(source, packets, timeout=timeout, interface=interface, namespace=namespace)
+    answers = Cluster(cluster.required_lab()).send(source, packets, timeout=timeout, interface=interface, namespace=cluster.namespace)
     if output == "json":
         click.echo(json.dumps([{"sent": _fields(packet), "answer": _fields(answer)} for packet, answer in answers.pairs], indent=2))
     else:

@@ -6,15 +6,15 @@ import asyncio
 
 import click
 
+from moorings_core.cli.cluster_options import ChosenCluster, unannounced, with_cluster
 from moorings_core.cli.options import OUTPUT
-
-from .lab_argument import with_lab
 
 
 @click.command()
-@with_lab
+@with_cluster
 @OUTPUT
-def status(name: str | None, output: str) -> None:
+@unannounced
+def status(cluster: ChosenCluster, output: str) -> None:
     """Show the nodes and faults of a lab. Example: moorings status -o json"""
     from moorings_core.base.terminal.output import show
     from moorings_core.base.terminal.progress import say
@@ -23,9 +23,7 @@ def status(name: str | None, output: str) -> None:
     from moorings_labs.lab import find_lab
     from moorings_labs.lifecycle import lab_status
 
-    from . import lab_argument
-
-    lab = find_lab(lab_argument.resolve(name))
+    lab = find_lab(cluster.required_lab())
     rows = asyncio.run(lab_status.status(lab, count_pods=output in ("wide", "json", "yaml")))
     if output == "name":
         rows = [row for row in rows if row["roles"] != lab_status.SIMULATED_ROLE]  # these are given to verbs for machines

@@ -3,19 +3,17 @@
 from __future__ import annotations
 
 import json
-import os
 from collections.abc import Iterable
-from dataclasses import asdict, replace
+from dataclasses import asdict
 from typing import TYPE_CHECKING, Any, NoReturn
 
 import click
 
 from moorings_core.base.terminal.output import folded, line_width, printable
-from moorings_core.cli.cluster_options import ChosenCluster, Default, with_cluster_options
+from moorings_core.cli.cluster_options import ChosenCluster, Verb, with_cluster_options
 from moorings_core.cli.options import TEXT_OUTPUT
 
 from .instrument_options import NAMESPACE, seconds
-from .lab_argument import Verb, names, resolve, with_lab_options
 
 if TYPE_CHECKING:
     from moorings_core.client.tracing.queries import Origin
@@ -82,17 +80,18 @@ def trace(
     """
     from moorings_core.client.tracing.queries import Origin
 
-    origin = Origin(source, options["namespace"], via, options["family"])
+    options["namespace"] = cluster.namespace
+    origin = Origin(source, cluster.namespace, via, options["family"])
     request = _request(destination, method, headers)
     if request and (protocol or domain_name):
         raise click.UsageError("a URL names its own protocol and host: leave out --protocol and --domain-name")
-    if not (computed or via or domain_name) and (lab := _observable_lab(cluster)):
+    if not (computed or via or domain_name) and cluster.target.lab:
+        lab = cluster.required_lab()
         if request:
             _observe_request(lab, origin, request, output, options)
         _observe_packet(lab, source, destination, protocol or "", output, options)
     if options["size"]:
         raise click.UsageError("--size needs a real packet, which only root can send, in a lab")
-    cluster = _with_user_default(cluster)
     if request:
         _compute_request(cluster, origin, request, output)
     _compute_connection(cluster, origin, destination, protocol or "", domain_name, output)
@@ -109,39 +108,6 @@ def _request(destination: str, method: str, headers: tuple[str, ...]) -> Request
         return Request(destination, method, parse_headers(headers))
     except ValueError as error:
         raise click.UsageError(str(error)) from None
-
-
-def _may_read_labs() -> bool:
-    from moorings_labs.rootless import mode
-
-    return os.geteuid() == 0 or mode.has_rootless_labs()
-
-
-def _default_lab() -> str | None:
-    if not _may_read_labs():
-        return None
-    lab = resolve(None)
-    return lab if lab in names() else None
-
-
-def _with_user_default(cluster: ChosenCluster) -> ChosenCluster:
-    """Without a default lab, kubectl's cluster is the default."""
-    if cluster.named_target or _default_lab() or not cluster.user_kubeconfig().exists():
-        return cluster
-    return replace(cluster, default=Default.USER_KUBECONFIG)
-
-
-def _observable_lab(cluster: ChosenCluster) -> str | None:
-    """Return the lab in which to send a packet. As released, the default lab goes before a KUBECONFIG of another cluster."""
-    if not _may_read_labs():
-        return None
-    target = cluster.named_target
-    if target and target.is_lab:
-        return resolve(target.lab)
-    lab = None if cluster.has_flags else _default_lab()
-    if lab and target:
-        cluster.warn_of_ignored_variable("does not lead to a lab, and --computed is not given")
-    return lab
 
 
 def _observe_packet(lab: str, source: str, destination: str, protocol: str, output: str, options: dict[str, Any]) -> NoReturn:
@@ -220,13 +186,13 @@ def _finish(allowed: bool, lines: Iterable[str], fields: dict[str, Any], output:
     help="the outcome that every probe must have for exit code 0",
 )
 @_probe_options
-@with_lab_options
+@with_cluster_options
 def reachability(
     sources: tuple[str, ...],
     destinations: tuple[str, ...],
     ports: tuple[str, ...],
     expect: str,
-    name: str | None,
+    cluster: ChosenCluster,
     output: str,
     **options: Any,
 ) -> None:
@@ -239,6 +205,7 @@ def reachability(
     """
     from moorings_labs.cluster import Cluster
 
-    matrix = Cluster(resolve(name)).reachability(sources or None, destinations or None, ports, **options)
+    lab = Cluster(cluster.required_lab())
+    matrix = lab.reachability(sources or None, destinations or None, ports, namespace=cluster.namespace, **options)
     click.echo(json.dumps({"cells": [asdict(cell) for cell in matrix]}, indent=2) if output == "json" else matrix.text(line_width()))
     raise SystemExit(0 if all(cell.outcome == expect for cell in matrix) else 1)

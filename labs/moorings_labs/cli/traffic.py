@@ -6,18 +6,18 @@ from typing import Any
 
 import click
 
+from moorings_core.cli.cluster_options import ChosenCluster, with_cluster
 from moorings_core.cli.options import OUTPUT
 
 from . import load_requests
-from .lab_argument import with_lab
 
 
 @click.command()
 @click.argument("url")
-@with_lab
+@with_cluster
 @OUTPUT
 @load_requests.with_options
-def traffic(url: str, name: str | None, output: str, **options: Any) -> None:
+def traffic(url: str, cluster: ChosenCluster, output: str, **options: Any) -> None:
     """Send requests to a URL at a fixed rate, and count the failures.
 
     A URL begins with http://, https://, tcp://, udp://, echo:// or dns://.
@@ -25,4 +25,4 @@ def traffic(url: str, name: str | None, output: str, **options: Any) -> None:
 
     Example: moorings traffic http://shop/ --from client --rate 200
     """
-    load_requests.run(url, name, output, **options)
+    load_requests.run(url, cluster, output, **options)

@@ -102,7 +102,8 @@ def up(
     entry.join()
     entry.join_existing()
     doctor.require(doctor.BEFORE_UP)
-    name, unnamed = lab_argument.for_up(name, config.name)
+    unnamed = name is None
+    name = config.name if name is None else lab_argument.resolve(name)
     if file is None and layout.load(name) is not None:
         text = layout.find(name).cluster_file.read_text()  # a lab that is there stays as it is
     elif file is None and name in lab_argument.topologies():

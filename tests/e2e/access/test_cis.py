@@ -18,7 +18,7 @@ def cis(server):
     """Return the exit code, and the rows by name."""
     words = ["cis", "--kubeconfig", str(server.data / "pki/admin.kubeconfig"), "--data", str(server.data), "-o", "json"]
     done = run([sys.executable, "-m", "moorings_core.cli", *words], check=False)
-    assert not done.stderr
+    assert done.stderr == f"target: cluster, {server.url}\n"
     return done.returncode, {row["name"]: row for row in json.loads(done.stdout)}
 
 

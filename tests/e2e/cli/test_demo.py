@@ -24,7 +24,7 @@ def lab():
 
 
 def assert_demo_passes(name):
-    done = run([sys.executable, "-m", "moorings_labs.bundled.demo"], env={"MOORINGS_LAB_NAME": name}, timeout=120)
+    done = run([sys.executable, "-m", "moorings_core.cli", "demo"], env={"MOORINGS_LAB_NAME": name}, timeout=120)
     assert done.stdout == ""
     assert "requests, none failed" in done.stderr
     assert done.stderr.count("the volume holds") == 2

@@ -1,6 +1,7 @@
 """`moorings what-if` against real control planes, as a user who may only list; then the Deployment is applied."""
 
 import json
+import re
 import subprocess
 import sys
 from collections import Counter
@@ -52,7 +53,7 @@ async def test_it_foretells_where_a_deployment_goes_and_knows_it_afterwards(clie
     def ask(replicas):
         words = ["what-if", "--kubeconfig", tmp_path / "lister", "--add", "-", "--replicas", str(replicas), "-o", "json"]
         done = subprocess.run([sys.executable, "-m", "moorings_core.cli", *words], input=json.dumps(web(1)), capture_output=True, text=True)
-        assert not done.stderr
+        assert re.fullmatch(r"target: cluster, \S+\n", done.stderr)
         return done.returncode, json.loads(done.stdout)["pods"]
 
     async def placed():

@@ -56,7 +56,7 @@ def test_suggested_policies_admit_what_was_seen_and_nothing_else(shop, tmp_path)
         lab.wait_for("the name", lambda: pays("client", 7778) and pays("stranger", 7777))
         assert fetches(stranger, virtual, patience=10)
         live = started(tmp_path / "live", "policy", "suggest", "-n", "default", "--for", "5m", "--kubeconfig", str(viewer))
-        with live as (process, policies, messages), watching(lab, tmp_path / "saved", lab.kubeconfig, "-o", "json") as (_, saved):
+        with live as (process, policies, messages), watching(lab, tmp_path / "saved", lab.kubeconfig, "-A", "-o", "json") as (_, saved):
             lab.wait_for("the watch", lambda: "watching" in messages.read_text(), 60)
             assert pays("client", 7777) and fetches(client, virtual, patience=10) and gets_through_gateway(lab, "client")
             wait_for_flow(lab, saved, peerKind="gateway", direction="Ingress")

@@ -86,7 +86,7 @@ def test_a_user_sees_the_flows_of_the_own_namespace_and_no_others(lab, namespace
         assert refusal.returncode == 1 and "forbidden" in refusal.stderr and advice in refusal.stderr and not refusal.stdout
     with (
         watching(lab, tmp_path / "own", viewer, "-n", namespace, "-o", "json") as (process, own),
-        watching(lab, tmp_path / "all", lab.kubeconfig, "-o", "json", "--address", alice.address) as (_, everything),
+        watching(lab, tmp_path / "all", lab.kubeconfig, "-A", "-o", "json", "--address", alice.address) as (_, everything),
     ):
         assert fetches(alice, bob.address, 8080, 10)
         assert not fetches(alice, server.address, 8080)

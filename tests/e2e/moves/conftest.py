@@ -34,5 +34,5 @@ def db(two_zones):
     yield made
     print(two_zones.kubectl("get", "volumemoves,events", "-n", made.namespace, check=False).stdout)
     two_zones.delete("namespace", made.namespace, timeout=60)
-    two_zones.moorings("volume", "forget", "--all")
+    two_zones.moorings("volume", "forget", "--all", "-A")
     two_zones.wait_for("its volumes are deleted", lambda: not made.volumes())

@@ -79,7 +79,7 @@ def test_a_class_goes_from_hostpath_to_btrfs_by_the_verb_and_to_image_by_one_lin
     assert lab.moorings("apply", "-f", str(file)).stdout == "the cluster already matches the file\n"
 
     assert drivers(lab) == {"hostpath", "btrfs", "image"}, "old volumes keep their drivers, also over a restart"
-    lab.moorings("volume", "forget", "--all")
+    lab.moorings("volume", "forget", "--all", "-A")
     assert (state(db)[0], len(db.volumes())) == ({"local": "image"}, 2)
     lab.wait_for("the old drivers end", lambda: drivers(lab) == {"image"})
 

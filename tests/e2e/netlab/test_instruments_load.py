@@ -139,6 +139,7 @@ def test_a_load_ends_with_its_source(lab):
 
 def test_ctrl_c_ends_the_verb_with_a_report(lab):
     with verb(lab, "traffic", "http://shop/name", "--from=client", "--duration=1h", "--timeout=30s", "-ojson") as process:
+        assert process.stderr.readline() == f"target: lab {lab.name}\n"
         assert lab.get("service", "shop")["status"]["loadBalancer"]["ingress"][0]["ip"] in process.stderr.readline()
         os.killpg(process.pid, signal.SIGINT)
         report = json.load(process.stdout)

@@ -176,6 +176,7 @@ def test_the_verbs_capture_and_send(lab, tmp_path):
     file = tmp_path / "ping.pcapng"
     with verb(lab, "capture", "node-2", *TUNNEL.split(), "-c2") as printing, verb(lab, "capture", "web", "-w", str(file)) as writing:
         for process in (printing, writing):
+            assert process.stderr.readline() == f"target: lab {lab.name}\n"
             assert process.stderr.readline().startswith("listening")
         assert "echo-reply" in json.loads(lab.moorings("send", "visitor", PING, "-ojson").stdout)[0]["answer"]["summary"]
         os.killpg(writing.pid, signal.SIGINT)

@@ -150,7 +150,7 @@ def trace_difference(world, case, trace):
 
 def test_flows(world, servers, cases, tmp_path):
     """One case after another, because flows carry no token."""
-    with watching(world.cluster, tmp_path / "flows", world.cluster.kubeconfig, "-o", "json") as (_, output):
+    with watching(world.cluster, tmp_path / "flows", world.cluster.kubeconfig, "-A", "-o", "json") as (_, output):
         require_none((case, flow_difference(world, servers, case, output)) for case in cases if expected_flows(case))
 
 

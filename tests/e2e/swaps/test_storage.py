@@ -81,7 +81,7 @@ def db(storage_lab):
     print(lab.kubectl("get", "backendswaps,volumemoves,pvc,pv", "-A", "-o", "wide").stdout)
     lab.kubectl("delete", f"namespace/{writers.namespace}", "--timeout=90s")
     lab.kubectl("delete", "backendswaps", "--all")
-    lab.moorings("volume", "forget", "--all")
+    lab.moorings("volume", "forget", "--all", "-A")
     lab.wait_for("all volumes are deleted", lambda: not lab.get("pv")["items"], timeout=90)
     swap(lab, options={"remove": True})
     assert not lab.get("storageclasses")["items"]

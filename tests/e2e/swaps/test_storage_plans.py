@@ -63,7 +63,7 @@ def site(plans_lab):
     plans_lab.moorings("swap", "storage", made.name, *SHARED, "-p", "volumeBindingMode=WaitForFirstConsumer")
     yield made
     plans_lab.delete("namespace", made.name, timeout=90)
-    plans_lab.moorings("volume", "forget", "--all")
+    plans_lab.moorings("volume", "forget", "--all", "-A")
 
 
 def pod_spec(script, claim_name="", **fields):

@@ -1,4 +1,7 @@
-"""Which cluster the flags, the environment and a cluster file choose. The labs exist only as files."""
+"""The finer points of choosing a cluster, and the part of a cluster file. The labs exist only as files.
+
+test_two_clusters.py holds every command to the rule.
+"""
 
 import base64
 import json
@@ -8,8 +11,8 @@ import click
 import pytest
 from click.testing import CliRunner
 
-from moorings_core.cli.cluster_options import Default, choosing_cluster, with_cluster, with_lab_options
-from moorings_core.cli.file_target import target_of_file
+from moorings_core.cli.cluster_options import with_cluster, with_cluster_options
+from moorings_core.cli.file_target import cluster_of_file
 from moorings_core.client.kubeconfig import KubeconfigError, load
 from moorings_labs.cli import lab_argument
 
@@ -32,6 +35,8 @@ def write_kubeconfig(path, current, authority="ca"):
 @pytest.fixture(autouse=True)
 def machine(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setattr("moorings_core.config.installation.server_data", lambda: tmp_path / "no-server")
     monkeypatch.setenv("MOORINGS_LAB_ROOT", str(tmp_path / "labs"))
     for number, name in enumerate(("moorings", "shop")):
         directory = tmp_path / "labs" / name
@@ -55,14 +60,17 @@ def chosen(*arguments):
 
 
 def chosen_for(text, *arguments):
-    return run(with_cluster(lambda cluster: target_of_file(cluster, text, "file")), *arguments)
+    def verb(cluster):
+        of_file = cluster_of_file(cluster, text, "file")
+        return of_file.lab_name() if of_file else "machines"
+
+    return run(with_cluster(verb), *arguments)
 
 
 @pytest.mark.parametrize(
     ("words", "kubeconfig", "lab", "expected"),
     [
         ("", None, None, "moorings"),
-        ("", "missing:unset", None, "moorings"),
         ("", "missing:to-shop", None, "shop"),
         ("", "to-hosts", None, "https://127.0.0.1:3"),
         ("", "stale", None, "https://127.0.0.1:2"),
@@ -70,10 +78,11 @@ def chosen_for(text, *arguments):
         ("--context hosts", "to-shop", "shop", "https://127.0.0.1:3"),
         ("--context shop --kubeconfig to-hosts", None, None, "shop"),
         ("--kubeconfig to-hosts", "to-shop", "shop", "https://127.0.0.1:3"),
+        ("--name shop --kubeconfig to-shop", None, None, "shop"),
         ("shop", "broken", "moorings", "shop"),
     ],
 )
-def test_flags_then_the_context_then_the_environment_then_the_default(words, kubeconfig, lab, expected):
+def test_flags_go_before_the_environment_and_that_before_the_default(words, kubeconfig, lab, expected):
     assert chosen(words, kubeconfig, lab) == expected
 
 
@@ -84,24 +93,30 @@ def test_a_wrong_choice_never_falls_back(words, kubeconfig):
     assert raised.value.exit_code == 2
 
 
-def test_verbs_of_labs_follow_only_a_context_of_a_lab():
-    def verb():
-        return lab_argument.with_lab(lambda name: lab_argument.resolve(name))
-
-    assert [run(verb(), "", file) for file in ("to-shop", "to-hosts", "broken")] == ["shop", "moorings", "moorings"]
-    with pytest.raises(click.UsageError, match="needs a lab"):
-        run(verb(), "--context hosts", "to-shop")
-
-
 @pytest.mark.parametrize("kubeconfig", ["to-hosts", "to-shop", "broken"])
-def test_a_file_keeps_its_lab_or_its_machines(kubeconfig):
-    assert chosen_for(MACHINES, "", kubeconfig) is None
-    assert chosen_for("metadata: {name: moorings}", "", kubeconfig) == (None, None)
+def test_a_file_that_identifies_its_cluster_goes_before_the_environment(kubeconfig):
+    assert chosen_for(MACHINES, "", kubeconfig) == "machines"
+    assert chosen_for("metadata: {name: moorings}", "", kubeconfig) == "moorings"
 
 
-def test_a_lab_file_stays_off_hosts_and_a_rehearsal_off_real_machines():
-    assert chosen_for("metadata: {name: gone}\nlab: {}", "", "to-hosts").is_lab
-    assert chosen_for(f"metadata: {{name: shop}}\n{MACHINES}", "", None, "shop").lab == "shop"
+def test_machines_are_chosen_where_the_lab_of_the_variable_is_out_of_sight():
+    assert chosen_for(MACHINES, "", None, "around-this-client") == "machines"
+
+
+@pytest.mark.parametrize("text", [MACHINES, "metadata: {name: moorings}"])
+def test_a_file_and_the_variable_must_not_mean_different_clusters(text):
+    with pytest.raises(click.UsageError, match="MOORINGS_LAB_NAME names the lab shop"):
+        chosen_for(text, "", None, "shop")
+
+
+def test_a_file_without_a_name_does_not_lead_away_from_the_context():
+    with pytest.raises(click.UsageError, match="KUBECONFIG leads to the lab shop"):
+        chosen_for("{}", "", "to-shop")
+
+
+def test_a_lab_file_stays_off_other_clusters():
+    with pytest.raises(click.UsageError, match="has a section `lab`"):
+        chosen_for("metadata: {name: gone}\nlab: {}", "", "to-hosts")
 
 
 @pytest.mark.parametrize(("kubeconfig", "lab"), [("to-shop", None), (None, "shop")])
@@ -110,13 +125,16 @@ def test_the_environment_puts_no_file_on_a_cluster_of_another_name(kubeconfig, l
         chosen_for("metadata: {name: bank}", "", kubeconfig, lab)
 
 
-def test_a_missing_kubeconfig_is_never_passed_over_in_silence():
-    verb = click.command()(with_cluster(lambda cluster: cluster.announce()))
-    assert "KUBECONFIG is ignored, because missing" in CliRunner().invoke(verb, env={"KUBECONFIG": "missing"}).stderr
-    assert run(choosing_cluster(Default.USER_KUBECONFIG)(lambda cluster: cluster.kubeconfig()), "", "missing") == Path("missing")
+def lab_of_node(text, *arguments):
+    return run(with_cluster_options(lambda cluster: lab_argument.node_of(text, cluster)[0]), *arguments)
+
+
+@pytest.mark.parametrize("kubeconfig", ["to-hosts", "to-shop", "broken", "missing"])
+def test_the_lab_of_a_node_ranks_as_a_flag(kubeconfig):
+    assert lab_of_node("moorings/node-1", "", kubeconfig, "shop") == "moorings"
 
 
 @pytest.mark.parametrize("flags", ["--name shop", "--context shop", "--kubeconfig to-shop"])
 def test_a_node_of_another_lab_than_the_flags_choose_is_refused(flags):
-    with pytest.raises(click.UsageError, match="two labs are named"):
-        run(with_lab_options(lambda name: lab_argument.node_of("moorings/node-1", name)), flags, "to-hosts")
+    with pytest.raises(click.UsageError, match="leave one out"):
+        lab_of_node("moorings/node-1", flags, "to-hosts")

@@ -18,6 +18,8 @@ from moorings_labs import layout
 def fail(monkeypatch, capsys, tmp_path):
     """Run a command that must fail, on a machine without labs; return its exit code and its message."""
     monkeypatch.setenv("MOORINGS_LAB_ROOT", str(tmp_path / "labs"))
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.delenv("KUBECONFIG", raising=False)
     monkeypatch.delenv("MOORINGS_LAB_NAME", raising=False)
     monkeypatch.setattr(cli, "START_THRESHOLDS", {})
     assert layout.all_labs() == []

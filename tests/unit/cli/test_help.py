@@ -86,11 +86,3 @@ def test_every_command_has_an_example_that_it_accepts(path):
 def test_a_wrong_example_would_be_noticed(example):
     with pytest.raises(click.UsageError):
         parse(cli.group, arguments_of(example))
-
-
-def test_load_is_hidden_but_works(monkeypatch):
-    assert not re.search(r"^  load ", help_of(""), re.MULTILINE)
-    loaded = []
-    monkeypatch.setattr("moorings_labs.cli.image.import_images", lambda images, *_: loaded.extend(images))
-    CliRunner().invoke(cli.group, "load web:dev", catch_exceptions=False)
-    assert loaded == ["web:dev"]

@@ -9,18 +9,20 @@ from moorings_cni import cli
 from moorings_cni.network_policy import trace
 from moorings_cni.transports.wireguard.rotation import rotate
 from moorings_core.base.terminal.plan_review import Preview
+from moorings_core.cli.cluster_choice import ChosenCluster
 from moorings_core.client.resources import NODES
 from moorings_core.ports.network import WIREGUARD_KEY
 
 
-def test_the_name_of_a_rule_sends_no_control_characters_to_the_terminal(monkeypatch, tmp_path):
+def test_the_name_of_a_rule_sends_no_control_characters_to_the_terminal(monkeypatch):
     lines = ["denied by \x1b[2Ka\nallowed"]
 
     async def run(*_):
         return lines, False
 
     monkeypatch.setattr(trace, "run", run)
-    words = f"a b 80 --kubeconfig {tmp_path}/unused"
+    monkeypatch.setattr(ChosenCluster, "kubeconfig", lambda self: None)
+    words = "a b 80 -n default"
     assert CliRunner().invoke(cli.trace, words).stdout == "denied by ?[2Ka?allowed\n"
     assert json.loads(CliRunner().invoke(cli.trace, f"{words} -o json").stdout) == {"allowed": False, "explanation": lines}
 

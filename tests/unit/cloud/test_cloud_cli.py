@@ -124,8 +124,8 @@ def test_a_cluster_that_is_gone_is_swept_by_its_uid(cloud, monkeypatch, tmp_path
     monkeypatch.setattr(verbs, "controller_without_cluster", lambda file: CloudController(None, make, "gone"))
     config = tmp_path / "cloud.yaml"
     config.touch()
-    words = ["sweep", "--cluster", "uid-1", "--config", str(config), "--delete", "--kubeconfig", str(config)]
-    assert CliRunner().invoke(command, words).exit_code == 0
+    words = ["sweep", "--cluster", "uid-1", "--config", str(config), "--delete"]
+    assert CliRunner().invoke(command, words, env={"KUBECONFIG": str(config)}).exit_code == 0
     assert (owners, cloud.resources) == (["uid-1"], {})
     assert "--cluster needs --config" in CliRunner().invoke(command, ["sweep", "--cluster", "uid-1"]).output
 

@@ -126,16 +126,3 @@ def test_without_a_name_a_verb_means_the_lab_that_up_made_without_one():
     with pytest.raises(Exception, match="demo, moorings") as refused:
         lab_argument.resolve(None)
     assert refused.value.exit_code == 2
-
-
-def test_up_takes_the_name_of_the_cluster_file_unless_one_is_given():
-    assert lab_argument.for_up(None, "demo") == ("demo", True)
-    assert lab_argument.for_up("mine", "demo") == ("mine", False)
-    with pytest.raises(BadName):
-        lab_argument.for_up("", "demo")
-
-
-def test_up_finishes_the_lab_moorings_that_the_first_release_made_from_the_same_file():
-    made("moorings", cluster="demo")
-    assert lab_argument.for_up(None, "demo") == ("moorings", True)
-    assert lab_argument.for_up(None, "other") == ("other", True)

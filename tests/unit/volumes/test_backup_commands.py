@@ -194,7 +194,7 @@ def test_a_lab_can_still_follow_the_claim(monkeypatch, words, lab, spec):
     calls = []
     monkeypatch.setattr("moorings_core.config.kubeconfig_choice.lab_names", lambda: ["mine"])
     monkeypatch.setattr(backups, "back_up", lambda client, namespace, address, spec, wait: spec)
-    monkeypatch.setattr(ChosenCluster, "announce", lambda self: None)
+    monkeypatch.setattr(ChosenCluster, "namespace", "default")
     monkeypatch.setattr(ChosenCluster, "run", lambda self, work: calls.append((self.lab, work(None))))
     backup_verb.main(words.split(), standalone_mode=False)
     assert calls == [(lab, spec)]

@@ -56,7 +56,7 @@ async def test_forget_passes_over_a_volume_that_has_gone_since_it_was_listed(sce
     ("words", "message"),
     [
         (["forget", "--all", "-n", ""], "-n is empty"),
-        (["forget", "--all", "-A", "-n", "default"], "-A needs --all"),
+        (["forget", "--all", "-A", "-n", "default"], "-A can't be combined with -n"),
         (["forget", "data", "-A"], "-A needs --all"),
         (["move", "data", "--read-all", "--trust-tracking"], "give either"),
     ],

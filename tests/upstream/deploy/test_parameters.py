@@ -200,7 +200,7 @@ def shows_the_drops_of_a_cluster_policy(cluster):
     cluster.apply(POLICY)
     cluster.wait_for("the policy", lambda: not downloads(cluster, client, address), timeout=120)
     cluster.exec(client, "sh", "-c", f"while :; do nc -w 1 {address} 80; done > /dev/null 2>&1 < /dev/null &")
-    flow = cluster.command("flows", "--verdict=dropped", "--count=1", "--for=120s", "-o", "json").stdout
+    flow = cluster.command("flows", "-A", "--verdict=dropped", "--count=1", "--for=120s", "-o", "json").stdout
     assert "closed" in flow
     assert client in json.dumps(json.loads(flow)["source"])
 

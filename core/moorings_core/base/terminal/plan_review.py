@@ -36,7 +36,10 @@ class Review:
         """Print a plan."""
         if self.output == "json":
             self.write(json.dumps(plan_json(plan), indent=2))
-        elif text := plan_text(plan, line_width(), with_obstacles=with_obstacles):
+            return
+        if not plan.steps:  # such a plan has no heading
+            announce(plan.target, plan.server)
+        if text := plan_text(plan, line_width(), with_obstacles=with_obstacles):
             self.write(text)
 
     def report(self, text: str) -> None:
@@ -87,7 +90,7 @@ TEXT_PREVIEW = Preview()
 
 
 def announce(target: str, server: str = "", *, dry_run: bool = False, output: str = "text") -> Preview:
-    """Print what a command is about to change. In a dry run, the heading of the returned preview does that."""
+    """Print what a command is about to change or judge. In a dry run, the heading of the returned preview does that."""
     if not dry_run:
         say(printable(f"target: {target}, {server}" if server else f"target: {target}"))
     return Preview(target, server, output)

@@ -83,7 +83,7 @@ async def follow(client: Client, moves: Sequence[Object]) -> None:
             if failure := await _read_back(client, last):
                 failures.append(f"{last['namespace']}/{last['claim']} {failure}")
     except asyncio.CancelledError:
-        say("\nthe operation continues in the cluster: `moorings volume moves` shows its progress, `moorings volume cancel` ends a move")
+        say("\nthe operation continues in the cluster: `moorings volume moves -A` shows it, `moorings volume cancel` ends a move")
         raise
     if failures:
         raise MoveFailed("\n  ".join(failures))

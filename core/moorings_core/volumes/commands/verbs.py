@@ -55,7 +55,9 @@ async def move(
     view = await read_view(client, claim.namespace)
     unfinished = moves.unfinished(view, claim)
     if running := [other for other in unfinished if not (spec.get("volumeName") and phase_of(other) == RESUMING)]:
-        advice = f"`moorings volume moves` shows it, `moorings volume cancel -n {claim.namespace} {claim.name}` ends it"
+        advice = (
+            f"`moorings volume moves -n {claim.namespace}` shows it, `moorings volume cancel -n {claim.namespace} {claim.name}` ends it"
+        )
         raise Refused(f"{claim} is being moved already ({phase_of(running[0])}): {advice}")
     switch = await switch_of(client)
     planned = moves.plan(view, [claim], with_defaults(spec, switch), switch=switch)
@@ -99,7 +101,7 @@ async def cancel(
     """End the moves of a claim: one that has not switched yet is undone."""
     running = await _unfinished(client, claim)
     if not running:
-        raise NoSuchThing(f"{claim} is not being moved: `moorings volume moves` lists the moves")
+        raise NoSuchThing(f"{claim} is not being moved: `moorings volume moves -A` lists the moves")
     if dry_run:
         steps = [
             PlanStep(f"claim {claim}", f"end move {name_of(other)}", Method.DELETE, notes=[_effect_of_cancel(other)]) for other in running
@@ -125,7 +127,7 @@ async def show(client: Client, namespace: str, form: str) -> None:
         shown = [{**row, "kept until": "you forget it"} if row["kept until"] == NO_EXPIRY else row for row in kept]
         output.show(form, {}, shown, ("namespace", "claim", "former volume", "class", "size", "kept until"))
     if form in ("table", "wide") and not rows and not kept:
-        say("no moves, and no former volumes")
+        say(f"no moves, and no former volumes in {f'namespace {namespace}' if namespace else 'any namespace'}")
 
 
 async def await_moves(client: Client, made: Sequence[Object], *, wait: bool) -> None:
@@ -134,7 +136,7 @@ async def await_moves(client: Client, made: Sequence[Object], *, wait: bool) -> 
         await following.follow(client, made)
         say(OLD_VOLUMES)
     elif made:
-        say("`moorings volume moves` shows its progress")
+        say("`moorings volume moves -A` shows its progress")
 
 
 async def _unfinished(client: Client, claim: Key) -> list[Object]:
@@ -156,7 +158,7 @@ async def former_volumes_of(client: Client, claim: Key) -> list[Object]:
             f"only volumes of an earlier claim {claim} are kept: `moorings volume forget --all -n {claim.namespace}` includes them"
         )
     if not kept:
-        raise NoSuchThing(f"no former volume of {claim} is kept: `moorings volume moves` lists those that are")
+        raise NoSuchThing(f"no former volume of {claim} is kept: `moorings volume moves -A` lists those that are")
     return kept
 
 

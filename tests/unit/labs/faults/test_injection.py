@@ -4,11 +4,11 @@ import json
 from dataclasses import replace
 from pathlib import Path
 
-import click
 import pytest
 
+from moorings_core.cli.cluster_choice import ChosenCluster
 from moorings_labs import layout
-from moorings_labs.cli.lab_argument import target_of
+from moorings_labs.cli.lab_argument import find_target
 from moorings_labs.faults import injection, keeper_process, kinds, records
 from moorings_labs.faults.kind import Kind
 from moorings_labs.faults.planning import Request
@@ -122,7 +122,11 @@ def test_a_lab_may_be_named_like_a_kind(lab):
     place = layout.Layout("svc", 2)
     layout.State("svc", 2, (("one", place.address(10)),)).save(place)
     place.cluster_file.write_text(lab.layout.cluster_file.read_text())
-    with click.Context(click.Command("fault")):
-        assert target_of("svc/one", None) == ("svc", "one")
-        assert target_of("svc/db", "records") == ("records", "svc/db")
-        assert target_of("records/one:switch", None) == ("records", "one:switch")
+
+    def target_of(text, name):
+        found, target, _ = find_target(text, ChosenCluster(name))
+        return found.state.name, target
+
+    assert target_of("svc/one", None) == ("svc", "one")
+    assert target_of("svc/db", "records") == ("records", "svc/db")
+    assert target_of("records/one:switch", None) == ("records", "one:switch")
