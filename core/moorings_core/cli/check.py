@@ -45,7 +45,7 @@ def command(cluster: ChosenCluster, only: tuple[str, ...], skip: tuple[str, ...]
 
     It works on any Kubernetes cluster, and deletes everything it creates. In a cloud it creates load balancers and disks, which are billed.
 
-    Example: moorings check --kubeconfig ~/.kube/config --skip loadbalancer
+    Example: moorings check --context production --skip loadbalancer
     """
     from moorings_core.base.component_helpers.probe_pods import LAB_IMAGE
     from moorings_core.health.check.runner import run_checks

@@ -100,7 +100,7 @@ def back(claim: str, cluster: ChosenCluster, dry_run: bool, output: str, wait: b
 def moves(cluster: ChosenCluster, output: str) -> None:
     """List volume moves with their progress or the reason they are waiting, and the old volumes that are kept.
 
-    Example: moorings volume moves -n shop
+    Example: moorings volume moves -A
     """
     from moorings_core.volumes.commands import verbs
 
