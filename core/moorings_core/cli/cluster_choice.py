@@ -153,6 +153,7 @@ class ChosenCluster:
         lab = self.lab_name()
         if self.target.kubeconfig and (lab is None or self.kubeconfig_file):
             return self.target.kubeconfig
+        assert lab is not None
         own = labs(lab).kubeconfig(lab)  # fails at once if the lab's server is off
         return self.target.kubeconfig or own
 

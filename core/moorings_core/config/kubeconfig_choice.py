@@ -36,10 +36,10 @@ class Labs(Protocol):
     def cluster_name(self, lab: str) -> str:
         """Return the metadata.name of a lab's cluster file."""
 
-    def kubeconfig(self, lab: str | None) -> Path:
-        """Return the administrator's kubeconfig of a lab; None means the default one."""
+    def kubeconfig(self, lab: str) -> Path:
+        """Return the administrator's kubeconfig of a lab."""
 
-    def require_command(self, lab: str | None, command: str) -> None:
+    def require_command(self, lab: str, command: str) -> None:
         """Raise MooringsError if a command, such as "volume move", needs moorings' core, and the lab runs another."""
 
     def cluster_file(self, lab: str) -> Path:
@@ -51,10 +51,10 @@ class Labs(Protocol):
     def log_files(self, lab: str) -> list[tuple[str, Path]]:
         """Return the logs of a lab's components, each with the name of its node."""
 
-    def default_parameters(self, lab: str | None, port: str, backend: str) -> dict[str, object]:
+    def default_parameters(self, lab: str, port: str, backend: str) -> dict[str, object]:
         """Return the parameters that a backend has in a lab unless they are given."""
 
-    async def prepare_storage(self, lab: str | None, backend: str, parameters: Mapping[str, object], *, dry_run: bool) -> dict[str, object]:
+    async def prepare_storage(self, lab: str, backend: str, parameters: Mapping[str, object], *, dry_run: bool) -> dict[str, object]:
         """Return the parameters that a storage backend has in a lab, and start the servers that the lab provides for it."""
 
     def site(self, lab: str, text: str, source: str) -> Any:

@@ -109,7 +109,7 @@ def _inject(kind: str, node_name: str, cluster: ChosenCluster, dry_run: bool = F
         flushing.flush(lab, target, request.options.component, dry_run=True, preview=preview)
 
 
-def _verb(kind: str, description: str, example: str, *, has_dry_run: bool = False) -> click.Command:
+def _verb(kind: str, description: str, example: str, *, has_dry_run: bool = False) -> None:
     verb: Verb = partial(_inject, kind)
     if has_dry_run:
         verb = with_dry_run(verb)
@@ -117,44 +117,44 @@ def _verb(kind: str, description: str, example: str, *, has_dry_run: bool = Fals
         verb = _click_option(name, option)(verb)
     verb = with_cluster_options(verb)
     verb = click.argument("node_name", metavar="[LAB/]TARGET", shell_complete=complete_nodes)(verb)
-    return fault.command(kind, help=f"{description}\n\nExample: moorings fault {kind} {example}")(verb)
+    fault.command(kind, help=f"{description}\n\nExample: moorings fault {kind} {example}")(verb)
 
 
-kill = _verb("kill", "Power nodes off, or kill -9 a program or pods. The program or pods then restart.", "node-1 --program agent")
-power_cut = _verb("power-cut", "Cut the power of nodes with a disk, or of the nodes of pods. Unsynced data is lost.", "node-1")
-freeze = _verb("freeze", "Freeze a program, pods, or nodes with their pods.", "server")
-partition = _verb("partition", "Isolate a target from the network. A component is isolated from its clients.", "node-1 --peer server")
-loss = _verb("loss", "Drop packets at random.", "node-1 --percent 0.5")
-reject = _verb("reject", "Refuse packets with a TCP reset or an ICMP error.", "svc/db --port 5432")
-reset = _verb("reset", "Let TCP connect, and reset connections that send data.", "deploy/shop --peer svc/db")
-corrupt = _verb("corrupt", "Flip a bit in packets, so that their checksums fail.", "svc/db --percent 5")
-duplicate = _verb("duplicate", "Deliver packets twice.", "svc/metrics --port udp/8125")
-reorder = _verb("reorder", "Hold some packets back, so that later ones overtake them.", "svc/db")
-black_hole = _verb("black-hole", "Drop large packets silently, without an ICMP error.", "node-1 --mtu 1300")
-dns = _verb("dns", "Fail the DNS lookups of pods.", "deploy/shop --domain db --answer nxdomain")
-link_down = _verb("link-down", "Take down a link, or all links of a target.", "spine-1")
-delay = _verb("delay", "Delay packets.", "app=db --delay 20ms --jitter 5ms")
-rate = _verb("rate", "Limit the bandwidth.", "node-1 --rate 1Mbit")
-mtu = _verb("mtu", "Lower the MTU of links.", "node-1 --mtu 1300")
-disk_full = _verb("disk-full", "Fail writes with ENOSPC, on a node or in one volume of pods.", "server")
-io_error = _verb("io-error", "Fail writes with EIO, on a node or in one volume of pods.", "node-1")
-slow_disk = _verb("slow-disk", "Slow down a node's disk, the syncs of its programs, or one volume of pods.", "server --milliseconds 200")
-clock = _verb("clock", "Shift the clock of pods, or that of a node's server and agent.", "sts/db --replica 0 --seconds -90")
-cpu = _verb("cpu", "Starve pods of CPU time.", "deploy/shop --percent 2")
-bit_flip = _verb("bit-flip", "Flip a bit in a file of pods. The damage is permanent.", "db-0 --file '/data/wal/*'", has_dry_run=True)
-memory = _verb("memory", "Limit nodes or pods to about their current memory use. Growth causes OOM kills.", "node-1")
-truncate = _verb(
+_verb("kill", "Power nodes off, or kill -9 a program or pods. The program or pods then restart.", "node-1 --program agent")
+_verb("power-cut", "Cut the power of nodes with a disk, or of the nodes of pods. Unsynced data is lost.", "node-1")
+_verb("freeze", "Freeze a program, pods, or nodes with their pods.", "server")
+_verb("partition", "Isolate a target from the network. A component is isolated from its clients.", "node-1 --peer server")
+_verb("loss", "Drop packets at random.", "node-1 --percent 0.5")
+_verb("reject", "Refuse packets with a TCP reset or an ICMP error.", "svc/db --port 5432")
+_verb("reset", "Let TCP connect, and reset connections that send data.", "deploy/shop --peer svc/db")
+_verb("corrupt", "Flip a bit in packets, so that their checksums fail.", "svc/db --percent 5")
+_verb("duplicate", "Deliver packets twice.", "svc/metrics --port udp/8125")
+_verb("reorder", "Hold some packets back, so that later ones overtake them.", "svc/db")
+_verb("black-hole", "Drop large packets silently, without an ICMP error.", "node-1 --mtu 1300")
+_verb("dns", "Fail the DNS lookups of pods.", "deploy/shop --domain db --answer nxdomain")
+_verb("link-down", "Take down a link, or all links of a target.", "spine-1")
+_verb("delay", "Delay packets.", "app=db --delay 20ms --jitter 5ms")
+_verb("rate", "Limit the bandwidth.", "node-1 --rate 1Mbit")
+_verb("mtu", "Lower the MTU of links.", "node-1 --mtu 1300")
+_verb("disk-full", "Fail writes with ENOSPC, on a node or in one volume of pods.", "server")
+_verb("io-error", "Fail writes with EIO, on a node or in one volume of pods.", "node-1")
+_verb("slow-disk", "Slow down a node's disk, the syncs of its programs, or one volume of pods.", "server --milliseconds 200")
+_verb("clock", "Shift the clock of pods, or that of a node's server and agent.", "sts/db --replica 0 --seconds -90")
+_verb("cpu", "Starve pods of CPU time.", "deploy/shop --percent 2")
+_verb("bit-flip", "Flip a bit in a file of pods. The damage is permanent.", "db-0 --file '/data/wal/*'", has_dry_run=True)
+_verb("memory", "Limit nodes or pods to about their current memory use. Growth causes OOM kills.", "node-1")
+_verb(
     "truncate",
     "Cut a file of pods, or a node's state file, to half its size. The damage is permanent.",
     "node-1 --program agent --file agent/cni/attachments.journal",
     has_dry_run=True,
 )
-flush = _verb("flush", "Delete a component's nftables tables and unix sockets.", "node-1 --component proxy", has_dry_run=True)
-preempt = _verb("preempt", "Preempt an instance in the lab's cloud, like a spot machine.", "node-1")
-zone_down = _verb("zone-down", "Power off a zone of the lab's cloud. It refuses new machines.", "europe-west4-a")
-quota = _verb("quota", "Lower a quota of the lab's cloud. The target is NAME=LIMIT, or NAME for 0.", "CPUS=4")
-deny = _verb("deny", "Deny all callers a permission in the lab's cloud. * is a wildcard.", "compute.disks.create")
-throttle = _verb("throttle", "Fail API calls to the lab's cloud with rate limit errors.", "api --percent 80")
+_verb("flush", "Delete a component's nftables tables and unix sockets.", "node-1 --component proxy", has_dry_run=True)
+_verb("preempt", "Preempt an instance in the lab's cloud, like a spot machine.", "node-1")
+_verb("zone-down", "Power off a zone of the lab's cloud. It refuses new machines.", "europe-west4-a")
+_verb("quota", "Lower a quota of the lab's cloud. The target is NAME=LIMIT, or NAME for 0.", "CPUS=4")
+_verb("deny", "Deny all callers a permission in the lab's cloud. * is a wildcard.", "compute.disks.create")
+_verb("throttle", "Fail API calls to the lab's cloud with rate limit errors.", "api --percent 80")
 
 
 @fault.command("list")

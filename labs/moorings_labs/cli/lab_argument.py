@@ -98,7 +98,7 @@ def cluster_name(lab: str) -> str:
     """Return the metadata.name of a lab's cluster file. Raises LabError, BadName."""
     from moorings_labs.lab import read_lab
 
-    return read_lab(resolve(lab)).config.name
+    return read_lab(lab).config.name
 
 
 def resolve(name: str | None) -> str:
@@ -139,33 +139,27 @@ def log_files(lab: str) -> list[tuple[str, Path]]:
     return [(node.name, log) for node in nodes for log in node.glob("logs/*.log")]
 
 
-def kubeconfig(lab: str | None) -> Path:
+def kubeconfig(lab: str) -> Path:
     """Return the administrator's kubeconfig of a lab, for verbs of other packages. Raises LabError, BadName."""
     from moorings_labs.lab import NoSuchLab, need_server, read_lab
 
     try:
-        found = read_lab(resolve(lab))
+        found = read_lab(lab)
     except NoSuchLab as error:
         raise NoSuchLab(f"{error}. For a cluster that is not a lab, pass --kubeconfig, or run this as root on its server") from None
     need_server(found)
     return found.layout.kubeconfig
 
 
-def require_command(lab: str | None, command: str) -> None:
-    """Raise NeedsOwnCore if a lab's cluster lacks a command. A lab that is missing or unclear is left to the command."""
-    from moorings_core.ports.errors import MooringsError
+def require_command(lab: str, command: str) -> None:
+    """Raise NeedsOwnCore if a lab's cluster lacks a command. A lab that is missing is left to the command."""
     from moorings_labs import layout
     from moorings_labs.upstream import release
 
-    try:
-        name = resolve(lab)
-        if not (layout.root() / name / release.FILE).exists():  # reading a lab would slow every command down
-            return
-    except (MooringsError, OSError, click.UsageError):
-        return
-    from moorings_labs.lab import read_lab
+    if (layout.root() / lab / release.FILE).exists():  # reading a lab would slow every command down
+        from moorings_labs.lab import read_lab
 
-    read_lab(name).distribution.require(command)
+        read_lab(lab).distribution.require(command)
 
 
 def with_its_kubernetes(name: str, text: str) -> str:
@@ -180,7 +174,7 @@ def with_its_kubernetes(name: str, text: str) -> str:
     return lab_kubernetes.with_version(text, own) if own else text
 
 
-def default_parameters(lab: str | None, port: str, backend: str) -> dict[str, object]:
+def default_parameters(lab: str, port: str, backend: str) -> dict[str, object]:
     """Return the parameters that a backend has in a lab unless they are given, for `moorings swap`. Raises LabError, BadName."""
     from moorings_core.swaps.choice import Choice, Section
     from moorings_labs.lab import read_lab
@@ -188,19 +182,19 @@ def default_parameters(lab: str | None, port: str, backend: str) -> dict[str, ob
     from moorings_labs.networking.load_balancer_pool import with_pools
 
     section = Section(port)
-    own = read_lab(resolve(lab))
+    own = read_lab(lab)
     rootless_limits.require_backend("proxy" if port == "services" else port, backend)
     return dict(section.read(with_pools(section.write("", Choice(backend)), own.layout, own.config.lab)).parameters)
 
 
-async def prepare_storage(lab: str | None, backend: str, parameters: Mapping[str, object], *, dry_run: bool) -> dict[str, object]:
+async def prepare_storage(lab: str, backend: str, parameters: Mapping[str, object], *, dry_run: bool) -> dict[str, object]:
     """Return the parameters of a storage backend in a lab, and start the Ceph that they name, for `moorings swap`. Raises MooringsError."""
     from moorings_core.ports.cluster import StorageConfig
     from moorings_labs.ceph import defaults
     from moorings_labs.lab import read_lab
     from moorings_labs.lifecycle import late_ceph, rootless_limits
 
-    own = read_lab(resolve(lab))
+    own = read_lab(lab)
     rootless_limits.require_backend("storage", backend)
     completed = defaults.parameters_in(own.layout, backend, parameters, own.config.storage)
     if not dry_run and backend in defaults.BACKENDS:
