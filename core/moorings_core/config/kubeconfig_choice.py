@@ -30,16 +30,16 @@ class Labs(Protocol):
     def lab_of(self, kubeconfig: Path) -> str | None:
         """Return the lab that a kubeconfig's current context leads to, if any."""
 
-    def has_lab_for(self, declared: str) -> bool:
-        """Whether the lab of a cluster file with this metadata.name exists."""
+    def exists(self, lab: str) -> bool:
+        """Whether this machine has a lab of that name."""
 
     def cluster_name(self, lab: str) -> str:
         """Return the metadata.name of a lab's cluster file."""
 
-    def kubeconfig(self, lab: str | None) -> Path:
-        """Return the administrator's kubeconfig of a lab; None means the default one."""
+    def kubeconfig(self, lab: str) -> Path:
+        """Return the administrator's kubeconfig of a lab."""
 
-    def require_command(self, lab: str | None, command: str) -> None:
+    def require_command(self, lab: str, command: str) -> None:
         """Raise MooringsError if a command, such as "volume move", needs moorings' core, and the lab runs another."""
 
     def cluster_file(self, lab: str) -> Path:
@@ -51,14 +51,14 @@ class Labs(Protocol):
     def log_files(self, lab: str) -> list[tuple[str, Path]]:
         """Return the logs of a lab's components, each with the name of its node."""
 
-    def default_parameters(self, lab: str | None, port: str, backend: str) -> dict[str, object]:
+    def default_parameters(self, lab: str, port: str, backend: str) -> dict[str, object]:
         """Return the parameters that a backend has in a lab unless they are given."""
 
-    async def prepare_storage(self, lab: str | None, backend: str, parameters: Mapping[str, object], *, dry_run: bool) -> dict[str, object]:
+    async def prepare_storage(self, lab: str, backend: str, parameters: Mapping[str, object], *, dry_run: bool) -> dict[str, object]:
         """Return the parameters that a storage backend has in a lab, and start the servers that the lab provides for it."""
 
-    def site(self, lab: str | None, text: str, source: str) -> Any:
-        """Return the `operations.apply.site.Site` of the lab that a cluster file is meant for."""
+    def site(self, lab: str, text: str, source: str) -> Any:
+        """Return the `clusters.apply.site.Site` of a lab that is to follow a cluster file."""
 
     def topologies(self) -> dict[str, Path]:
         """Return the bundled cluster files by name."""

@@ -6,18 +6,16 @@ import sys
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
+from moorings_core.cli.cluster_options import ChosenCluster, Verb, namespace_option, unannounced, with_cluster, with_cluster_options
 from moorings_core.cli.option_types import ChoiceWithSynonyms, Percent, Seconds, WholePercent, WholeSeconds
 from moorings_core.cli.options import OUTPUT, WAIT, with_dry_run
 from moorings_labs.faults.keywords import OPTIONS_BY_KIND, Choice, Number, Option, flag
 
-from .lab_argument import Verb, announce_lab, complete_nodes, one_of, resolve, with_lab, with_lab_options
-
-if TYPE_CHECKING:
-    from moorings_labs.lab import Lab
+from .lab_argument import complete_nodes, find_target
 
 NETWORK_KINDS = (
     *("partition", "reject", "reset", "loss", "delay", "rate", "corrupt", "duplicate", "reorder"),
@@ -72,27 +70,21 @@ def _parsed(option: Option, context: click.Context, parameter: click.Parameter, 
 
 
 def _click_option(name: str, option: Option) -> Callable[[Verb], Verb]:
-    spellings = ["-n", flag(name)] if name == "namespace" else [flag(name)]
+    if name == "namespace":
+        return namespace_option(option.help)
     if option.parser is bool:
-        return click.option(*spellings, is_flag=True, help=option.help)
+        return click.option(flag(name), is_flag=True, help=option.help)
     # For click, even a default of None satisfies a required option.
     presence: dict[str, Any] = (
         {"required": True} if option.is_required else {"default": option.default, "show_default": bool(option.default)}
     )
     return click.option(
-        *spellings, type=_click_type(option), callback=partial(_parsed, option), metavar=option.metavar, help=option.help, **presence
+        flag(name), type=_click_type(option), callback=partial(_parsed, option), metavar=option.metavar, help=option.help, **presence
     )
 
 
-def _target(text: str, name: str | None, *, is_of_cloud: bool = False) -> tuple[Lab, str]:
-    from moorings_labs.faults.target_names import split_lab
-    from moorings_labs.lab import find_lab
-
-    prefix, target = split_lab(text, is_of_cloud=is_of_cloud)
-    return find_lab(resolve(one_of(prefix, name))), target
-
-
-def _inject(kind: str, node_name: str, name: str | None, dry_run: bool = False, output: str = "text", **values: object) -> None:
+def _inject(kind: str, node_name: str, cluster: ChosenCluster, dry_run: bool = False, output: str = "text", **values: object) -> None:
+    from moorings_core.base.terminal.plan_review import Preview
     from moorings_core.base.terminal.progress import say
     from moorings_labs.faults import cloud, file_damage, flushing, injection, listing, planning, processes
 
@@ -101,14 +93,15 @@ def _inject(kind: str, node_name: str, name: str | None, dry_run: bool = False, 
         request = planning.build_request(kind, node_name, given)
     except processes.FaultError as error:
         raise click.UsageError(str(error)) from None
-    lab, target = _target(node_name, name, is_of_cloud=kind in cloud.KINDS)
-    preview = announce_lab(lab.state.name, dry_run=dry_run, output=output)
+    lab, target, namespace = find_target(node_name, cluster, is_of_cloud=kind in cloud.KINDS)
+    request = replace(request, target=target, namespace=namespace)
+    preview = Preview(f"lab {lab.state.name}", output=output)
     if not dry_run:
-        record = injection.inject(lab, replace(request, target=target))
+        record = injection.inject(lab, request)
         click.echo(record.id)
         if caveat := listing.caveat(lab, record):
             say(f"note: {caveat}")
-    elif kind != "flush" and (record := planning.plan(lab, replace(request, target=target))).pods:
+    elif kind != "flush" and (record := planning.plan(lab, request)).pods:
         file_damage.show(lab, record, preview)
     elif kind == "truncate":
         processes.truncate(lab, target, request.options.program, request.options.file, dry_run=True, preview=preview)
@@ -116,59 +109,60 @@ def _inject(kind: str, node_name: str, name: str | None, dry_run: bool = False, 
         flushing.flush(lab, target, request.options.component, dry_run=True, preview=preview)
 
 
-def _verb(kind: str, description: str, example: str, *, has_dry_run: bool = False) -> click.Command:
+def _verb(kind: str, description: str, example: str, *, has_dry_run: bool = False) -> None:
     verb: Verb = partial(_inject, kind)
     if has_dry_run:
         verb = with_dry_run(verb)
     for name, option in reversed(OPTIONS_BY_KIND[kind].items()):
         verb = _click_option(name, option)(verb)
-    verb = with_lab_options(verb)
+    verb = with_cluster_options(verb)
     verb = click.argument("node_name", metavar="[LAB/]TARGET", shell_complete=complete_nodes)(verb)
-    return fault.command(kind, help=f"{description}\n\nExample: moorings fault {kind} {example}")(verb)
+    fault.command(kind, help=f"{description}\n\nExample: moorings fault {kind} {example}")(verb)
 
 
-kill = _verb("kill", "Power nodes off, or kill -9 a program or pods. The program or pods then restart.", "node-1 --program agent")
-power_cut = _verb("power-cut", "Cut the power of nodes with a disk, or of the nodes of pods. Unsynced data is lost.", "node-1")
-freeze = _verb("freeze", "Freeze a program, pods, or nodes with their pods.", "server")
-partition = _verb("partition", "Isolate a target from the network. A component is isolated from its clients.", "node-1 --peer server")
-loss = _verb("loss", "Drop packets at random.", "node-1 --percent 0.5")
-reject = _verb("reject", "Refuse packets with a TCP reset or an ICMP error.", "svc/db --port 5432")
-reset = _verb("reset", "Let TCP connect, and reset connections that send data.", "deploy/shop --peer svc/db")
-corrupt = _verb("corrupt", "Flip a bit in packets, so that their checksums fail.", "svc/db --percent 5")
-duplicate = _verb("duplicate", "Deliver packets twice.", "svc/metrics --port udp/8125")
-reorder = _verb("reorder", "Hold some packets back, so that later ones overtake them.", "svc/db")
-black_hole = _verb("black-hole", "Drop large packets silently, without an ICMP error.", "node-1 --mtu 1300")
-dns = _verb("dns", "Fail the DNS lookups of pods.", "deploy/shop --domain db --answer nxdomain")
-link_down = _verb("link-down", "Take down a link, or all links of a target.", "spine-1")
-delay = _verb("delay", "Delay packets.", "app=db --delay 20ms --jitter 5ms")
-rate = _verb("rate", "Limit the bandwidth.", "node-1 --rate 1Mbit")
-mtu = _verb("mtu", "Lower the MTU of links.", "node-1 --mtu 1300")
-disk_full = _verb("disk-full", "Fail writes with ENOSPC, on a node or in one volume of pods.", "server")
-io_error = _verb("io-error", "Fail writes with EIO, on a node or in one volume of pods.", "node-1")
-slow_disk = _verb("slow-disk", "Slow down a node's disk, the syncs of its programs, or one volume of pods.", "server --milliseconds 200")
-clock = _verb("clock", "Shift the clock of pods, or that of a node's server and agent.", "sts/db --replica 0 --seconds -90")
-cpu = _verb("cpu", "Starve pods of CPU time.", "deploy/shop --percent 2")
-bit_flip = _verb("bit-flip", "Flip a bit in a file of pods. The damage is permanent.", "db-0 --file '/data/wal/*'", has_dry_run=True)
-memory = _verb("memory", "Limit nodes or pods to about their current memory use. Growth causes OOM kills.", "node-1")
-truncate = _verb(
+_verb("kill", "Power nodes off, or kill -9 a program or pods. The program or pods then restart.", "node-1 --program agent")
+_verb("power-cut", "Cut the power of nodes with a disk, or of the nodes of pods. Unsynced data is lost.", "node-1")
+_verb("freeze", "Freeze a program, pods, or nodes with their pods.", "server")
+_verb("partition", "Isolate a target from the network. A component is isolated from its clients.", "node-1 --peer server")
+_verb("loss", "Drop packets at random.", "node-1 --percent 0.5")
+_verb("reject", "Refuse packets with a TCP reset or an ICMP error.", "svc/db --port 5432")
+_verb("reset", "Let TCP connect, and reset connections that send data.", "deploy/shop --peer svc/db")
+_verb("corrupt", "Flip a bit in packets, so that their checksums fail.", "svc/db --percent 5")
+_verb("duplicate", "Deliver packets twice.", "svc/metrics --port udp/8125")
+_verb("reorder", "Hold some packets back, so that later ones overtake them.", "svc/db")
+_verb("black-hole", "Drop large packets silently, without an ICMP error.", "node-1 --mtu 1300")
+_verb("dns", "Fail the DNS lookups of pods.", "deploy/shop --domain db --answer nxdomain")
+_verb("link-down", "Take down a link, or all links of a target.", "spine-1")
+_verb("delay", "Delay packets.", "app=db --delay 20ms --jitter 5ms")
+_verb("rate", "Limit the bandwidth.", "node-1 --rate 1Mbit")
+_verb("mtu", "Lower the MTU of links.", "node-1 --mtu 1300")
+_verb("disk-full", "Fail writes with ENOSPC, on a node or in one volume of pods.", "server")
+_verb("io-error", "Fail writes with EIO, on a node or in one volume of pods.", "node-1")
+_verb("slow-disk", "Slow down a node's disk, the syncs of its programs, or one volume of pods.", "server --milliseconds 200")
+_verb("clock", "Shift the clock of pods, or that of a node's server and agent.", "sts/db --replica 0 --seconds -90")
+_verb("cpu", "Starve pods of CPU time.", "deploy/shop --percent 2")
+_verb("bit-flip", "Flip a bit in a file of pods. The damage is permanent.", "db-0 --file '/data/wal/*'", has_dry_run=True)
+_verb("memory", "Limit nodes or pods to about their current memory use. Growth causes OOM kills.", "node-1")
+_verb(
     "truncate",
     "Cut a file of pods, or a node's state file, to half its size. The damage is permanent.",
     "node-1 --program agent --file agent/cni/attachments.journal",
     has_dry_run=True,
 )
-flush = _verb("flush", "Delete a component's nftables tables and unix sockets.", "node-1 --component proxy", has_dry_run=True)
-preempt = _verb("preempt", "Preempt an instance in the lab's cloud, like a spot machine.", "node-1")
-zone_down = _verb("zone-down", "Power off a zone of the lab's cloud. It refuses new machines.", "europe-west4-a")
-quota = _verb("quota", "Lower a quota of the lab's cloud. The target is NAME=LIMIT, or NAME for 0.", "CPUS=4")
-deny = _verb("deny", "Deny all callers a permission in the lab's cloud. * is a wildcard.", "compute.disks.create")
-throttle = _verb("throttle", "Fail API calls to the lab's cloud with rate limit errors.", "api --percent 80")
+_verb("flush", "Delete a component's nftables tables and unix sockets.", "node-1 --component proxy", has_dry_run=True)
+_verb("preempt", "Preempt an instance in the lab's cloud, like a spot machine.", "node-1")
+_verb("zone-down", "Power off a zone of the lab's cloud. It refuses new machines.", "europe-west4-a")
+_verb("quota", "Lower a quota of the lab's cloud. The target is NAME=LIMIT, or NAME for 0.", "CPUS=4")
+_verb("deny", "Deny all callers a permission in the lab's cloud. * is a wildcard.", "compute.disks.create")
+_verb("throttle", "Fail API calls to the lab's cloud with rate limit errors.", "api --percent 80")
 
 
 @fault.command("list")
-@with_lab
+@with_cluster
 @click.option("-a", "--all", "with_ended", is_flag=True, help="also list faults that have ended")
 @OUTPUT
-def list_(name: str | None, with_ended: bool, output: str) -> None:
+@unannounced
+def list_(cluster: ChosenCluster, with_ended: bool, output: str) -> None:
     """List the faults of a lab and what they affect.
 
     Example: moorings fault list --all
@@ -178,7 +172,7 @@ def list_(name: str | None, with_ended: bool, output: str) -> None:
     from moorings_labs.faults import injection, listing
     from moorings_labs.lab import find_lab
 
-    lab = find_lab(resolve(name))
+    lab = find_lab(cluster.required_lab())
     injection.sweep(lab, timeout=0)
     faults = listing.faults_of(lab, with_ended=with_ended)
     columns = listing.WIDE_COLUMNS if output == "wide" else listing.COLUMNS
@@ -191,21 +185,20 @@ def list_(name: str | None, with_ended: bool, output: str) -> None:
 
 @fault.command()
 @click.argument("node_name", metavar="[[LAB/]ID|TARGET]", default="")
-@with_lab_options
+@with_cluster_options
 @click.option(
     "--kind", "kinds", type=click.Choice(KINDS), multiple=True, metavar="KIND", help="heal only faults of this kind; may be repeated"
 )
 @WAIT
 @click.option("--id", "fault_id", help="heal the fault with this ID, even if a node has the same name")
-def heal(node_name: str, name: str | None, kinds: tuple[str, ...], wait: float, fault_id: str | None = None) -> None:
+def heal(node_name: str, cluster: ChosenCluster, kinds: tuple[str, ...], wait: float, fault_id: str | None = None) -> None:
     """Heal one fault, the faults of a target, or all faults. It also starts nodes that are powered off.
 
     Example: moorings fault heal f1
     """
     from moorings_labs.faults import healing
 
-    lab, target = _target(node_name, name)
-    announce_lab(lab.state.name)
+    lab, target, _ = find_target(node_name, cluster)
     if fault_id is None:
         healing.heal_named(lab, target, kinds, wait)
     elif target:
