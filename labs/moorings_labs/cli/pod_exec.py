@@ -20,7 +20,7 @@ def find(lab: Lab, text: str, namespace: str, container: str) -> Container | Non
     """Return the container that a text means, or None for a bare name that no pod has. Raises LabError."""
     if not name_grammar.parse(text) and not endpoints.pods(lab, name=text):
         return None
-    pod = endpoints.resolve(lab, text, namespace)
+    pod = pod_selection.pod(lab, text, namespace)
     return pod_selection.container(lab, pod.name, pod.namespace, container)
 
 

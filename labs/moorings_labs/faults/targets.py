@@ -64,8 +64,8 @@ def resolve(lab: Lab, text: str, namespace: str) -> Target:
 
 
 def select(lab: Lab, text: str, namespace: str) -> tuple[Pod, ...]:
-    """Return the running pods that a text names, at least one. Raises LabError."""
-    pods = _pods(lab, endpoints.resolve_all(lab, text, namespace))
+    """Return the running pods that a text names, at least one. A bare name means no pod of another namespace. Raises LabError."""
+    pods = _pods(lab, endpoints.resolve_all(lab, text if names_pods(text) else f"pod/{text}", namespace))
     if not pods:
         raise endpoints.NoSuchEndpoint(f"the pods of {text!r} have just ended")
     return pods
