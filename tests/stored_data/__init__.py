@@ -5,5 +5,6 @@
 - `copies` hands them to tests.
 - `writers` has the programs that run in a release's environment, which `installation` creates.
 
-After a release, add it to the catalog and run `python -m tests.stored_data RELEASE`.
+After a release, add it to the catalog and run `python -m tests.stored_data RELEASE`. A new format needs an entry in the catalog, a
+writer and a test.
 """

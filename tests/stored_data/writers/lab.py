@@ -2,30 +2,15 @@
 
 import json
 from pathlib import Path
+from types import SimpleNamespace
 
 from moorings_labs import layout
 
-from .common import MOORINGS, RELEASE, SCRATCH, copy, run, save_json, since, until
+from .common import SCRATCH, copy, module, save_json, since, until
 from .empty_image import write_archive
+from .running_lab import AGENT, FILE, NAME, NODES, ROOT, WAIT, get, kubectl, moorings, running
 
-NAME = f"v{RELEASE.replace('.', '')}"
-"""Short, because it is part of the paths of sockets"""
-ROOT = layout.root() / NAME
-AGENT = ROOT / "nodes/node-1/agent"
-FILE = SCRATCH / "cluster.yaml"
-KUBECTL = ("kubectl", "--kubeconfig", ROOT / "kubeconfig")
 OBJECTS = Path(__file__).with_name("lab_objects.yaml")
-WAIT = "--timeout=240s"
-
-
-def moorings(*words: object) -> str:
-    """Run a command of the release on the lab."""
-    return run(*MOORINGS, *words, "--name", NAME)
-
-
-def get(*words: str) -> dict:
-    """Return what `kubectl get` finds."""
-    return json.loads(run(*KUBECTL, "get", *words, "-o", "json"))
 
 
 def cluster_file() -> dict:
@@ -34,8 +19,7 @@ def cluster_file() -> dict:
         {"name": "local", "backend": "image", "default": True, "parameters": {"fsType": "ext4"}},
         {"name": "plain", "backend": "hostpath"},
     ]
-    nodes = [{"name": "server", "roles": ["server"]}, {"name": "node-1"}]
-    config = {"storage": storage, "lab": {"nodes": nodes}}
+    config = {"storage": storage, "lab": {"nodes": NODES}}
     if since("0.2.0"):
         config["gateway"] = {"backend": "haproxy"}
     return config
@@ -49,16 +33,14 @@ def apply(config: dict) -> None:
 
 def write_volumes_and_addresses() -> None:
     """Keep the pools and the address journal after one pod has written to its volumes and gone, while another runs."""
-    run(*KUBECTL, "apply", "-f", OBJECTS)
-    run(*KUBECTL, "wait", "--for=jsonpath={.status.phase}=Succeeded", "pod/writer", WAIT)
-    run(*KUBECTL, "wait", "--for=condition=Ready", "pod/web", WAIT)
-    run(*KUBECTL, "delete", "pod", "writer")
-    until(
-        "the volumes are detached",
-        lambda: not get("volumeattachments")["items"] and not get("node", "node-1")["status"].get("volumesInUse"),
-    )
-    run(*KUBECTL, "apply", "-f", OBJECTS.with_name("lab_snapshot.yaml"))
-    run(*KUBECTL, "wait", "--for=jsonpath={.status.readyToUse}=true", "volumesnapshot/nightly", WAIT)
+    kubectl("apply", "-f", OBJECTS)
+    kubectl("wait", "--for=jsonpath={.status.phase}=Succeeded", "pod/writer", WAIT)
+    kubectl("wait", "--for=condition=Ready", "pod/web", WAIT)
+    kubectl("delete", "pod", "writer")
+    until("the volumes are unmounted", lambda: not get("node", "node-1")["status"].get("volumesInUse"))
+    until("the volumes are detached", lambda: not get("volumeattachments")["items"])
+    kubectl("apply", "-f", OBJECTS.with_name("lab_snapshot.yaml"))
+    kubectl("wait", "--for=jsonpath={.status.readyToUse}=true", "volumesnapshot/nightly", WAIT)
     copy(AGENT / "volumes", "volumes/pools", "**/*")
     save_json("volumes/persistent-volumes.json", get("persistentvolumes")["items"])
     copy(AGENT / "cni", "address-journal", "attachments.journal")
@@ -67,15 +49,30 @@ def write_volumes_and_addresses() -> None:
 
 def write_gateway_fragments() -> None:
     """Keep the Secrets in which the gateway's controller has put the Ingress."""
-    run(*KUBECTL, "wait", "--for=jsonpath={.status.loadBalancer.ingress}", "ingress/shop", WAIT)
+    kubectl("wait", "--for=jsonpath={.status.loadBalancer.ingress}", "ingress/shop", WAIT)
     secrets = get("secrets", "--all-namespaces")["items"]
     save_json("gateway-fragments/secrets.json", [secret for secret in secrets if "fragment.json" in secret.get("data", {})])
 
 
 def write_volume_move() -> None:
     """Keep a finished move, with the claim and its old and new volume."""
+    claim = get("pvc", "files", "--show-managed-fields")
     moorings("volume", "move", "files", "--class", "local")
     save_json("volume-move/objects.json", get("volumemoves,persistentvolumeclaims,persistentvolumes")["items"])
+    if since("0.5.0"):
+        write_upstream_move(claim)
+
+
+def write_upstream_move(claim: dict) -> None:
+    """Keep what the same move stores under upstream's API server, where it has to record the claim and create it again."""
+    records = module("moorings_core.volumes.controllers.moves.records")
+    recreation = module("moorings_core.volumes.controllers.moves.upstream.recreation")
+    [move] = get("volumemoves")["items"]
+    state = SimpleNamespace(uid=move["metadata"]["uid"], spec=move["spec"], status=move["status"])
+    record = records.record_of(claim)
+    save_json("upstream-move/record.json", record)
+    save_json("upstream-move/successor.json", recreation.successor(state, record, get("pv", move["status"]["target"]["volume"])))
+    save_json("upstream-move/former-volume.json", get("pv", move["status"]["source"]["volume"]))
 
 
 def write_swap() -> None:
@@ -103,7 +100,7 @@ def write_applied_settings() -> None:
 def write_ranges() -> None:
     """Keep the cluster's ConfigMap after the pod range has been replaced."""
     config = json.loads(FILE.read_text())
-    run(*KUBECTL, "delete", "pod", "web")
+    kubectl("delete", "pod", "web")
     apply(config | {"network": config["network"] | {"podCIDRs": ["10.70.0.0/16"]}})
     save_json("ranges/config-map.json", get("configmap", "moorings", "-n", "kube-system"))
 
@@ -141,9 +138,7 @@ def write_lab() -> None:
 
 def main() -> None:
     """Write all samples of the lab, and take it down."""
-    FILE.write_text(json.dumps(cluster_file()))
-    try:
-        moorings("up", "-f", FILE)
+    with running(cluster_file()):
         write_volumes_and_addresses()
         if since("0.2.0"):
             write_gateway_fragments()
@@ -157,8 +152,6 @@ def main() -> None:
         if since("0.5.0"):
             copy(AGENT, "last-known", "last-known.json")
             write_ranges()
-    finally:
-        run(*MOORINGS, "down", NAME)
 
 
 main()

@@ -1,67 +1,31 @@
 """Runs the release's server on loopback, on SQLite and on etcd, and keeps its data, a backup and a node's credentials."""
 
 import json
-import subprocess
 import urllib.request
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 
 from .common import MOORINGS, SCRATCH, WAIT_SECONDS, copy, free_port, place, run, save_json, since, until
+from .running_server import LOOPBACK, Server, started
 
 OBJECTS = Path(__file__).with_name("server_objects.yaml")
 WIDGET = {"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "sprocket"}, "spec": {"teeth": 42}}
-LOOPBACK = "127.0.0.1"
 
 
-class Server:
-    """A server's cluster file and data directory."""
-
-    def __init__(self, name: str, store: dict[str, object]) -> None:
-        self.data = SCRATCH / name
-        self.config = SCRATCH / f"{name}.yaml"
-        self.config.write_text(json.dumps({"server": {"port": free_port(), "store": store}}))
-        self.places = ("--config", self.config, "--data", self.data)
-        self.kubectl = ("kubectl", "--kubeconfig", self.data / "pki/admin.kubeconfig")
-
-    @contextmanager
-    def running(self) -> Iterator[None]:
-        """Run it during the block."""
-        with started(*MOORINGS, "server", *self.places, "--advertise", LOOPBACK, "--bind", LOOPBACK):
-            until("the server is ready", lambda: succeeds(*self.kubectl, "get", "serviceaccount", "default"))
-            yield
-
-    def fill(self) -> None:
-        """Create a user's objects, and wait for what the controllers add to them."""
-        run(*self.kubectl, "apply", "--server-side", "-f", OBJECTS)
-        run(*self.kubectl, "wait", "--for=condition=Established", "crd/widgets.example.com")
-        run(*self.kubectl, "create", "-f", "-", stdin=json.dumps(WIDGET))
-        run(*self.kubectl, "delete", "configmap", "deleted")
-        until("the token is issued", lambda: run(*self.kubectl, "get", "secret", "robot-token", "-o", "jsonpath={.data.token}"))
-        until("the pods exist", lambda: len(run(*self.kubectl, "get", "pods", "-o", "name").split()) == 2)
-
-
-@contextmanager
-def started(*words: object) -> Iterator[None]:
-    """Run a program during the block, and then let it shut down."""
-    with subprocess.Popen([str(word) for word in words]) as process:
-        try:
-            yield
-        finally:
-            process.terminate()
-            process.wait(WAIT_SECONDS)
-
-
-def succeeds(*words: object) -> bool:
-    """Whether a command exits with 0."""
-    return subprocess.run([str(word) for word in words], capture_output=True, check=False).returncode == 0
+def fill(server: Server) -> None:
+    """Create a user's objects, and wait for what the controllers add to them."""
+    run(*server.kubectl, "apply", "--server-side", "-f", OBJECTS)
+    run(*server.kubectl, "wait", "--for=condition=Established", "crd/widgets.example.com")
+    run(*server.kubectl, "create", "-f", "-", stdin=json.dumps(WIDGET))
+    run(*server.kubectl, "delete", "configmap", "deleted")
+    until("the token is issued", lambda: run(*server.kubectl, "get", "secret", "robot-token", "-o", "jsonpath={.data.token}"))
+    until("the pods exist", lambda: len(run(*server.kubectl, "get", "pods", "-o", "name").split()) == 2)
 
 
 def write_on_sqlite() -> None:
     """Write the samples of a server with the default store. The last one is taken in the middle of a rotation of its CA."""
     server = Server("sqlite", {"backend": "sqlite"})
     with server.running():
-        server.fill()
+        fill(server)
         run(*MOORINGS, "backup", place("backup/backup.tar.gz"), *server.places)
     copy(server.data, "server-sqlite", "**/*")
     addresses = ("--address", "192.0.2.11", "--server", "192.0.2.10")
@@ -80,7 +44,7 @@ def write_on_etcd() -> None:
     with started("etcd", "--data-dir", SCRATCH / "member", "--log-level", "error", *urls):
         until("etcd answers", lambda: all_keys(endpoint))
         with server.running():
-            server.fill()
+            fill(server)
         save_json("server-etcd/keys.json", all_keys(endpoint))
     copy(server.data, "server-etcd/data", "**/*")
 

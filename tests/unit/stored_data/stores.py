@@ -2,7 +2,11 @@
 
 import base64
 import json
+from urllib.request import Request
 
+from tests.support.urls import open_url
+
+from moorings_core.kubernetes.store import store_choice
 from moorings_core.ports.objects import name_of
 
 
@@ -11,6 +15,21 @@ async def objects_of(store):
     values = [json.loads(record.value) for record in (await store.list("")).records]
     own = [value for value in values if "kind" in value and value["metadata"].get("namespace", "default") == "default"]
     return {(value["kind"], name_of(value)): value for value in own}
+
+
+async def read_store(data, config):
+    """Return the objects of a stopped server, as `objects_of` does."""
+    async with store_choice.existing_store(data, store_choice.choose(data, config)) as store:
+        return await objects_of(store)
+
+
+def replay(answer, endpoint):
+    """Put keys into an empty etcd in the order of their revisions, many at a time. Source: etcd's gRPC gateway."""
+    keys = sorted(answer["kvs"], key=lambda each: int(each["mod_revision"]))
+    puts = [{"request_put": {"key": each["key"], "value": each.get("value", "")}} for each in keys]
+    for start in range(0, len(puts), 100):
+        request = Request(f"{endpoint}/v3/kv/txn", json.dumps({"success": puts[start : start + 100]}).encode())
+        open_url(request, timeout=60).close()
 
 
 def decoded(secret, field):

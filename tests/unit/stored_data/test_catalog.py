@@ -14,6 +14,11 @@ ROOT = Path(__file__).parents[3]
 ADVICE = "see tests/stored_data/__init__.py"
 
 
+def test_every_format_has_a_sample():
+    covered = {name for sample in SAMPLES.values() for name in sample.formats}
+    assert covered == set(release.FORMATS), ADVICE
+
+
 def test_every_earlier_release_is_in_the_catalog():
     changelog = (ROOT / "CHANGELOG.md").read_text()
     versions = re.findall(r"^## (\d+\.\d+\.\d+)\b", changelog, re.MULTILINE)

@@ -2,15 +2,17 @@
 
 from tests.stored_data.copies import opens
 
+from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS
 from moorings_core.clusters.restarts import applied_settings
 from moorings_core.config import load_text
 from moorings_core.config.range_record import recorded_ranges
-from moorings_core.ports.objects import name_of
+from moorings_core.ports.objects import name_of, uid_of
 from moorings_core.swaps import backend_swap
 from moorings_core.swaps.api import backend_swap_crd
 from moorings_core.swaps.choice import Choice
 from moorings_core.volumes import volume_moves
 from moorings_core.volumes.api import volume_move_crd
+from moorings_core.volumes.controllers.moves import records
 from moorings_gateway import model
 
 from .schemas import assert_fits
@@ -29,6 +31,16 @@ def test_a_moved_claim_still_has_its_former_volume(stored):
     assert_fits(move, volume_move_crd)
     assert volume_moves.phase_of(move) == volume_moves.COMPLETED
     assert (name_of(former), former["spec"]["storageClassName"]) == (move["status"]["source"]["volume"], "plain")
+
+
+@opens("upstream-move")
+async def test_a_claim_that_a_move_has_created_again_still_has_its_former_volume(stored, api):
+    original = records.manifest_of(PERSISTENT_VOLUME_CLAIMS, stored.json("record.json"))
+    former = stored.json("former-volume.json")
+    claim = await api.create(stored.json("successor.json"))
+    assert (name_of(original), original["spec"]["volumeName"]) == ("files", name_of(former))
+    assert uid_of(claim) != former["spec"]["claimRef"]["uid"]
+    assert volume_moves.is_kept_for(former, claim)
 
 
 @opens("backend-swap")

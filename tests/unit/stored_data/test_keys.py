@@ -8,10 +8,9 @@ from moorings_core.base.pki import ca_rotation
 from moorings_core.base.pki.authority import Authority, hosts_of
 from moorings_core.base.pki.jwt_keys import TokenSigner
 from moorings_core.base.pki.node_credentials import NodeCredentials
-from moorings_core.kubernetes.store import store_choice
 from moorings_core.ports.cluster import StoreConfig
 
-from .stores import decoded, objects_of
+from .stores import decoded, read_store
 
 
 def verify(certificate: bytes, authority: bytes) -> None:
@@ -31,8 +30,8 @@ def test_the_ca_has_signed_the_servers_certificate_and_still_signs(stored):
 
 @opens("server-sqlite")
 async def test_the_token_of_a_service_account_is_still_valid(stored):
-    async with store_choice.existing_store(stored.path, store_choice.choose(stored.path, StoreConfig())) as store:
-        token = decoded((await objects_of(store))["Secret", "robot-token"], "token")
+    objects = await read_store(stored.path, StoreConfig())
+    token = decoded(objects["Secret", "robot-token"], "token")
     signer = TokenSigner.load_or_create(stored.path / "pki/sa.key", "unused")
     assert signer.verify_legacy(token)["sub"] == "system:serviceaccount:default:robot"
 

@@ -1,24 +1,15 @@
 """A stopped server's store and a backup of it open, with their Secrets decrypted."""
 
-import json
-from urllib.request import Request
-
 import pytest
 from tests.stored_data.copies import opens
-from tests.support.urls import open_url
 
 from moorings_core.clusters.store_backups.restore import restore
-from moorings_core.kubernetes.store import active_store, store_choice
+from moorings_core.kubernetes.store import active_store
 from moorings_core.ports.cluster import StoreConfig
 
-from .stores import assert_has_the_users_objects, objects_of
+from .stores import assert_has_the_users_objects, read_store, replay
 
 SQLITE = StoreConfig("sqlite")
-
-
-async def read_store(data, config):
-    async with store_choice.existing_store(data, store_choice.choose(data, config)) as store:
-        return await objects_of(store)
 
 
 @opens("server-sqlite")
@@ -47,12 +38,3 @@ async def test_the_keys_in_etcd(stored, etcd):
     replay(stored.json("keys.json"), etcd.endpoint)
     config = StoreConfig("etcd", {"endpoints": [etcd.endpoint]})
     assert_has_the_users_objects(await read_store(stored.path / "data", config))
-
-
-def replay(answer, endpoint):
-    """Put keys into an empty etcd in the order of their revisions, many at a time. Source: etcd's gRPC gateway."""
-    keys = sorted(answer["kvs"], key=lambda each: int(each["mod_revision"]))
-    puts = [{"request_put": {"key": each["key"], "value": each.get("value", "")}} for each in keys]
-    for start in range(0, len(puts), 100):
-        request = Request(f"{endpoint}/v3/kv/txn", json.dumps({"success": puts[start : start + 100]}).encode())
-        open_url(request, timeout=60).close()
