@@ -79,7 +79,7 @@ WITH_OWN_NAMESPACES = _listed(
 )
 IN_A_NAMESPACE = (names("--namespace") | {"exec"}) - WITH_OWN_NAMESPACES
 ARGUMENTS = {
-    **dict.fromkeys(FAULTS, "app=web"),
+    **dict.fromkeys((*FAULTS, "fault heal"), "app=web"),
     **dict.fromkeys(("fault bit-flip", "fault truncate"), "app=web --file /data"),
     **dict.fromkeys(("fault black-hole", "fault mtu"), "app=web --mtu 1300"),
     **dict.fromkeys(("node poweroff", "node remove", "node shutdown", "node start", "logs"), "node-1"),

@@ -190,6 +190,7 @@ def list_(cluster: ChosenCluster, with_ended: bool, output: str) -> None:
     "--kind", "kinds", type=click.Choice(KINDS), multiple=True, metavar="KIND", help="heal only faults of this kind; may be repeated"
 )
 @WAIT
+@namespace_option("of the pods that TARGET names")
 @click.option("--id", "fault_id", help="heal the fault with this ID, even if a node has the same name")
 def heal(node_name: str, cluster: ChosenCluster, kinds: tuple[str, ...], wait: float, fault_id: str | None = None) -> None:
     """Heal one fault, the faults of a target, or all faults. It also starts nodes that are powered off.
@@ -198,9 +199,9 @@ def heal(node_name: str, cluster: ChosenCluster, kinds: tuple[str, ...], wait: f
     """
     from moorings_labs.faults import healing
 
-    lab, target, _ = find_target(node_name, cluster)
+    lab, target, namespace = find_target(node_name, cluster)
     if fault_id is None:
-        healing.heal_named(lab, target, kinds, wait)
+        healing.heal_named(lab, target, namespace, kinds, wait)
     elif target:
         raise click.UsageError("give --id or a target, not both")
     else:

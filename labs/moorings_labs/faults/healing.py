@@ -5,9 +5,11 @@ import re
 from collections.abc import Collection
 
 from moorings_core.base.terminal.progress import say
+from moorings_labs import name_grammar
 from moorings_labs.lab import Lab, LabError
 from moorings_labs.lifecycle import lab_lifecycle
 from moorings_labs.lifecycle.locks import faults_locked
+from moorings_labs.name_grammar import Reference
 from moorings_labs.node import node_processes
 
 from . import cloud, injection, records, targets
@@ -20,7 +22,7 @@ class NoSuchFault(LabError):
     exit_code = 4
 
 
-def heal_named(lab: Lab, text: str, kinds: Collection[str], timeout: float) -> None:
+def heal_named(lab: Lab, text: str, namespace: str, kinds: Collection[str], timeout: float) -> None:
     """End the faults of a target or the one with an ID, or with "" all. Raises LabError, NotInTopology."""
     nodes = list(dict(lab.state.nodes))
     if not text or text in nodes:
@@ -28,20 +30,24 @@ def heal_named(lab: Lab, text: str, kinds: Collection[str], timeout: float) -> N
     elif re.fullmatch(r"f\d+", text) and all(device.name != text for device in lab.topology.devices):
         heal_by_id(lab, text, kinds, timeout)
     else:
-        target = _target(lab, text)
+        target = _target(lab, text, namespace)
         names = {text, *target.devices, *target.links}
-        if target.type == "pods" and not any(_names(fault, names) for fault in records.history(lab)):
+
+        def is_meant(fault: FaultRecord) -> bool:
+            return _names_pods(fault, _reference(text, namespace)) if target.type == "pods" else _names(fault, names)
+
+        if target.type == "pods" and not any(map(is_meant, records.history(lab))):
             advice = f"give it as `moorings fault list {lab.state.name}` shows it, or give the ID"
-            raise NoSuchFault(f"no fault has the target {text!r}: {advice}")
-        faults = injection.heal(lab, lambda fault: _is_of(fault, kinds) and _names(fault, names))
+            raise NoSuchFault(f"no fault has the target {text!r} in the namespace {_reference(text, namespace).namespace}: {advice}")
+        faults = injection.heal(lab, lambda fault: _is_of(fault, kinds) and is_meant(fault))
         injection.wait_until_healed(lab, faults, timeout)
         _report_remaining(lab, names, kinds)
 
 
-def _target(lab: Lab, text: str) -> targets.Target:
+def _target(lab: Lab, text: str, namespace: str) -> targets.Target:
     if any(fault.target == text for fault in cloud.in_effect(lab)):
         return targets.Target("cloud")
-    return targets.Target("pods") if targets.names_pods(text) else targets.resolve(lab, text, "default")
+    return targets.Target("pods") if targets.names_pods(text) else targets.resolve(lab, text, namespace)
 
 
 def heal_by_id(lab: Lab, fault_id: str, kinds: Collection[str], timeout: float) -> None:
@@ -80,6 +86,15 @@ def _names(fault: FaultRecord, names: Collection[str]) -> bool:
     """Whether one of some names is a fault's target, its peer, or an end of its link."""
     link = (*fault.links, *fault.target.split(":")) if fault.target_type == "link" else ()
     return not {fault.target, fault.options.peer, *link}.isdisjoint(names)
+
+
+def _names_pods(fault: FaultRecord, pods: Reference) -> bool:
+    """Whether a fault's target or peer refers to these pods."""
+    return any(_reference(text, fault.namespace) == pods for text in (fault.target, fault.options.peer))
+
+
+def _reference(text: str, namespace: str) -> Reference:
+    return name_grammar.parse(text, namespace) or Reference(namespace, "pod", text)
 
 
 def _report_remaining(lab: Lab, names: Collection[str], kinds: Collection[str]) -> None:

@@ -70,6 +70,21 @@ def test_a_partition_between_pods_holds_through_a_service_and_for_new_pods(lab):
     assert [pod.name for pod in fault.record.pods] == ["default/db", "default/db-2"]
 
 
+def test_a_bare_name_never_means_a_pod_of_another_namespace(lab):
+    fault = lab.moorings("fault", "freeze", "web", "-n", "kube-public", check=False)
+    command = lab.moorings("exec", "web", "-n", "kube-public", "--", "true", check=False)
+    assert (fault.returncode, command.returncode) == (4, 4), fault.stderr + command.stderr
+    assert fetches(lab, "web")
+
+
+def test_healing_a_target_leaves_the_faults_of_other_namespaces(lab):
+    with lab.fault("partition", DB) as fault:
+        refusal = lab.moorings("fault", "heal", DB, "-n", "kube-public", check=False)
+        assert "in the namespace kube-public" in refusal.stderr and fault.is_active
+        lab.moorings("fault", "heal", DB)
+        assert not fault.is_active
+
+
 def test_a_fault_by_selector_expires_while_the_api_is_frozen(lab):
     with lab.fault("partition", DB), lab.fault("freeze", "server", duration=3) as freeze:
         lab.wait_for("the server thaws", lambda: not freeze.is_active, 10)

@@ -69,7 +69,7 @@ def test_suites_cover_only_folders_that_exist():
 def test_every_runner_but_benchmarks_and_fuzzing_has_a_suite():
     runners = {f"tests.{file.parent.name}" for file in ROOT.glob("tests/*/__main__.py")}
     others = runners - {word for suite in SUITES for word in suite.command.split()}
-    assert others == {"tests.bench", "tests.fuzz", "tests.gates", "tests.line_coverage"}
+    assert others == {"tests.bench", "tests.fuzz", "tests.gates", "tests.line_coverage", "tests.stored_data"}
 
 
 def test_suites_have_unique_names_and_paths_that_exist_and_none_is_empty():

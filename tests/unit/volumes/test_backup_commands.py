@@ -26,7 +26,8 @@ from moorings_testing import until
 
 URL = "s3://bucket/db"
 ENTRY = {"id": "0" * 64, "claim": "copy", "node": "n1", "volumeMode": "Filesystem", "accessModes": [], "request": "1", "size": "1"}
-ENTRY |= {"dataBytes": 1, "addedBytes": 1, "time": "2030-01-01T00:00:00Z", "source": "snapshot"} | backup_listing.OLD_AGENTS_OMIT
+ENTRY |= {"dataBytes": 1, "addedBytes": 1, "time": "2030-01-01T00:00:00Z", "source": "snapshot"}
+ENTRY |= {"claimUID": "", "storageClass": "", "encrypted": False, "set": "", "setSize": 0, "wholeNamespace": False, "state": "ok"}
 
 
 @pytest.fixture

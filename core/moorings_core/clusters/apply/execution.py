@@ -115,7 +115,7 @@ class Execution:
         step = self._accepted_step(section) if is_first else await self._present_step(section)
         status = await swapping.follow(self._client, step.spec, say, may_go_on_alone, step.notes)
         if status["phase"] != Phase.COMPLETED:
-            say("the volumes move while their pods run: `moorings volume moves` shows their progress")
+            say("the volumes move while their pods run: `moorings volume moves -A` shows their progress")
             return "going on in the cluster"
         return None
 

@@ -93,8 +93,9 @@ class _Rollout:
         """A cluster that fails beforehand would have the new release blamed for it."""
         server = servers_of(self._hosts)[0]
         moorings = program(self._bundles.of(server).release)
+        kubeconfig = installation.SERVER_DATA / installation.ADMIN_KUBECONFIG
         try:
-            await server.connection.read(f"{moorings} upgrade plan >&2\n")
+            await server.connection.read(f"{moorings} upgrade plan --kubeconfig {kubeconfig} >&2\n")
         except ScriptFailed as error:
             raise Refused(listing("`moorings upgrade plan` found obstacles, and nothing was restarted", [str(error)])) from error
         await self._verify("the cluster fails its check before the upgrade, and nothing was restarted")

@@ -65,7 +65,7 @@ def under_way(config_map: Object, nodes: Sequence[Object], moves: Sequence[Objec
     if annotations_of(config_map).get(cloud_choice.LEAVING):
         yield Finding.failed("swaps", "the cloud is being swapped", "wait until it is done")
     if moving := [str(key_of(move)) for move in moves if objects.status_of(move).get("phase") not in (COMPLETED, FAILED)]:
-        yield Finding.failed("swaps", f"volumes are moving: {some(moving)}", "moorings volume moves")
+        yield Finding.failed("swaps", f"volumes are moving: {some(moving)}", "moorings volume moves -A")
 
 
 def steps(servers: Sequence[Object], nodes: Sequence[Object], *, is_lab: bool = False) -> Iterator[Finding]:

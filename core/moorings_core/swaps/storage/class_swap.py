@@ -65,11 +65,12 @@ async def swap_class(client: Client, spec: Spec, report: swapping.Say, *, wait: 
             async with following.showing_all(client, f"{SWAP}={uid_of(swap)}"):
                 await watch_swap(client, swap, lambda status: None if status["phase"] == Phase.VERIFYING else show(status))
         if count:
-            say(OLD_VOLUMES if wait else "`moorings volume moves` shows its progress")
+            say(OLD_VOLUMES if wait else "`moorings volume moves -A` shows its progress")
     except (asyncio.CancelledError, KeyboardInterrupt):
         with suppress(OSError):  # after SIGHUP the terminal is gone
             say(
-                f"\nthe operation continues in the cluster: `moorings volume moves` shows it, `kubectl delete backendswap {name}` undoes it"
+                f"\nthe operation continues in the cluster: `moorings volume moves -A` shows it, "
+                f"`kubectl delete backendswap {name}` undoes it"
             )
         raise
 

@@ -112,7 +112,7 @@ class StorageSteps(Steps):
         await _await_capacities(run, plan)
         problems = _listing(await forward.complete(partial(_left_behind, run, plan), {}))
         if problems and not await forward.has_switched_any():
-            raise SwapFailed(f"{problems}\n`moorings volume moves` has the details")
+            raise SwapFailed(f"{problems}\n`moorings volume moves -A` has the details")
         await run.remember(problems=problems)
 
     async def retire(self, run: SwapRun) -> None:
@@ -121,7 +121,7 @@ class StorageSteps(Steps):
             await drop_unused_drivers(run.client, run.name)
             await self.on_nodes(run, Stage.RETIRE)
         if problems := run.state.get("problems"):
-            raise SwapFailed(f"{problems}\n`moorings volume moves` has the details; repeat the swap to move the remaining volumes")
+            raise SwapFailed(f"{problems}\n`moorings volume moves -A` has the details; repeat the swap to move the remaining volumes")
 
     async def confirm(self, run: SwapRun) -> None:
         """A workload may have recovered only because its user has returned it to the old volume."""

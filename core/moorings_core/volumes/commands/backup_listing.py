@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import NamedTuple, cast
+from typing import NamedTuple
 
 from moorings_core.base.terminal import output
 from moorings_core.base.terminal.plan_review import TEXT_PREVIEW, Preview
@@ -23,7 +23,6 @@ from .following import amount
 from .repositories import Address, BackupError, connect, disconnect_unopened, new_object, repositories_of
 
 COLUMNS = ("id", "time", "claim", "size", "added", "source", "schedule", "repository", "set", "state")
-OLD_AGENTS_OMIT = {"claimUID": "", "storageClass": "", "encrypted": False, "set": "", "setSize": 0, "wholeNamespace": False, "state": OK}
 AFTER_DAMAGE = (
     "back up again, which stores lost data that the volumes still have and can heal older backups. "
     "`moorings volume restore ID --salvage` restores what is readable, and `moorings volume delete-backup ID` removes a backup"
@@ -145,7 +144,7 @@ async def _request(client: Client, repository: Object, node: str, spec: Object) 
         await client.delete(resource, name_of(request), namespace)
     if report.get("unlisted"):
         say(f"{repository['spec']['url']} has {report['unlisted']} older backups, which are not listed")
-    return [cast("BackupEntry", OLD_AGENTS_OMIT | entry) for entry in report.get("backups") or ()]
+    return list(report.get("backups") or ())
 
 
 def _print(listed: Sequence[Listed], form: str) -> None:

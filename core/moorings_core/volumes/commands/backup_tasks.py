@@ -12,7 +12,7 @@ from moorings_core.client import resources
 from moorings_core.client.resources import BACKUP_TASKS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound, ServerTimeout, ServiceUnavailable
-from moorings_core.ports.objects import Object, key_of, name_of, namespace_of, status_of, uid_of
+from moorings_core.ports.objects import Object, key_of, namespace_of, status_of
 from moorings_core.volumes.volume_backups import COMPLETED, is_finished
 
 from .following import POLL_SECONDS, amount, bar
@@ -37,13 +37,8 @@ def repository_fields(repository: Object, namespace: str) -> Object:
 
 
 async def create(client: Client, task: Object) -> Object:
-    """Create a task, and delete it again if the server has dropped a field that changes its meaning. Raises BackupError, ApiError."""
-    resource = BACKUP_TASKS[task["kind"]]
-    created = await client.create(resource, task)
-    if dropped := sorted(task["spec"].keys() - created["spec"].keys() - {"originClass"}):
-        await client.delete(resource, name_of(created), key_of(created).namespace, uid=uid_of(created))
-        raise BackupError(f"the server is of a release without spec.{dropped[0]} in a {resource.kind}: upgrade the cluster")
-    return created
+    """Create a task of any kind. Raises ApiError."""
+    return await client.create(BACKUP_TASKS[task["kind"]], task)
 
 
 async def follow_all(client: Client, tasks: Sequence[Object]) -> list[Object]:

@@ -62,7 +62,7 @@ def size_for(entry: BackupEntry) -> str:
 
 
 async def _latest(client: Client, source: Source, namespace: str, claims: Sequence[str]) -> list[Listed]:
-    listed, failures = await search(client, source, {"knowsSets": True})
+    listed, failures = await search(client, source, {})
     if failures:  # the unreadable repository may have the latest
         raise BackupError("\n  ".join(failures))
     waiting = [name_of(claim) for claim in (await client.list(PERSISTENT_VOLUME_CLAIMS, namespace)).items if awaits_data(claim)]

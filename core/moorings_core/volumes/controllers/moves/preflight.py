@@ -140,7 +140,7 @@ def _former(spec: Object, claim: Object, view: View) -> Wanted:
     name = spec["volumeName"]
     volume = view.get(PERSISTENT_VOLUMES, name)
     if volume is None or not is_kept_for(volume, claim):
-        raise Refused(f"{name} is not a former volume of claim {name_of(claim)}: `moorings volume moves` lists those that are kept")
+        raise Refused(f"{name} is not a former volume of claim {name_of(claim)}: `moorings volume moves -A` lists those that are kept")
     capacity = str(volume["spec"]["capacity"]["storage"])
     if size(capacity) < size(annotation_of(volume, CLAIM_REQUEST) or requested(claim)):
         raise Refused(
