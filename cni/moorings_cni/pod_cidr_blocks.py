@@ -19,9 +19,10 @@ from typing import Any
 from moorings_core.base.addresses import parse_network
 from moorings_core.base.log import get_logger
 from moorings_core.client.editing import retry_on_conflict
+from moorings_core.client.lookup import get_or_create
 from moorings_core.client.resources import CONFIG_MAPS, NODES
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import AlreadyExists, ApiError, NotFound
+from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.network import CLAIMS, RANGES, NetworkError
 from moorings_core.ports.objects import Object, annotations_of
 
@@ -175,14 +176,8 @@ class NodeBlocks:
         return await retry_on_conflict(attempt)
 
     async def _stored(self) -> Object:
-        try:
-            return await self._client.get(CONFIG_MAPS, CLAIMS, NAMESPACE)
-        except NotFound:
-            new = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": CLAIMS, "namespace": NAMESPACE}, "data": {}}
-        try:
-            return await self._client.create(CONFIG_MAPS, new)
-        except AlreadyExists:
-            return await self._client.get(CONFIG_MAPS, CLAIMS, NAMESPACE)
+        new = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": CLAIMS, "namespace": NAMESPACE}, "data": {}}
+        return await get_or_create(self._client, CONFIG_MAPS, new)
 
     async def _is_gone(self, name: str) -> bool:
         try:

@@ -13,6 +13,7 @@ from pathlib import Path
 from moorings_core.base.log import get_logger
 from moorings_core.base.polling import is_set_within
 from moorings_core.base.supervise import supervise
+from moorings_core.base.tasks import in_background
 from moorings_core.client.http import HttpClient
 from moorings_core.kernel import nftables, rtnetlink
 from moorings_core.kernel.rtnetlink import Monitor, RtnetlinkError
@@ -133,17 +134,11 @@ async def serve_cluster(options: Options, kubeconfig: Path, name: str, addresses
     )
     parameters = {"binDir": str(options.bin_dir), "confDir": str(options.conf_dir), "stickyAddresses": options.sticky}
     parameters |= {"blockSize": options.block_size, "noMasquerade": options.inside, "cloudMetadata": options.cloud_metadata}
-    try:
+    async with client:
         addresses = addresses or await wait_for_addresses(client, name)
         context = NodeContext(name, addresses, client, replace(config, network=network), options.root, options.run)
-        condition = asyncio.create_task(supervise("node condition", partial(keep_available, context, partial(_gets_new_pods, options))))
-        try:
+        async with in_background(supervise("node condition", partial(keep_available, context, partial(_gets_new_pods, options)))):
             await aggregated_api.beside(NetworkSwap(context, parameters).run(), context, options.flow_certificates)
-        finally:
-            condition.cancel()
-            await asyncio.gather(condition, return_exceptions=True)
-    finally:
-        await client.close()
 
 
 async def _gets_new_pods(options: Options) -> bool:

@@ -6,12 +6,12 @@ compares, `wire` makes it in two system calls: one in the node's namespace, one 
 """
 
 import hashlib
-import os
 from collections.abc import Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import replace
 from ipaddress import IPv4Network, IPv6Network, ip_address, ip_interface, ip_network
 
+from moorings_core.base.descriptors import opened
 from moorings_core.kernel import rtnetlink, sysctl
 from moorings_core.kernel.namespaces import call_in, identity, is_netns, own
 from moorings_core.kernel.rtnetlink import Link, Neighbour, Request, Route
@@ -59,13 +59,10 @@ def wire(attachment: Attachment) -> None:
     """Create the veth pair, with addresses and routes at both ends. Raises RtnetlinkError, OSError; `unwire` cleans up after that."""
     near = VethEnd(attachment.host_link, HOST_MAC, attachment.index, attachment.mtu)
     far = VethEnd(attachment.key.interface, attachment.mac, attachment.index, attachment.mtu)
-    fd = os.open(attachment.netns, os.O_RDONLY | os.O_CLOEXEC)
-    try:
+    with opened(attachment.netns) as fd:
         with rtnetlink.connect() as node:
             node.apply([rtnetlink.add_veth(near, far, fd), *host_requests(attachment)])
         call_in(fd, lambda: _inside(attachment))
-    finally:
-        os.close(fd)
 
 
 def host_requests(attachment: Attachment) -> list[Request]:

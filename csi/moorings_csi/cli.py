@@ -121,10 +121,8 @@ async def _serve_disks(driver: partial[DiskDriver] | partial[CephDriver], kubeco
             raise
         await driver().run()
         return
-    try:
+    async with client:
         await driver(client=client).run()
-    finally:
-        await client.close()
 
 
 def _pair(text: str) -> tuple[str, str]:

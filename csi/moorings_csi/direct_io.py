@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from moorings_core.kernel import filesystems
+from moorings_core.base.descriptors import opened
 
 BLOCK = 4096
 BLKZEROOUT = 0x127F
@@ -20,14 +20,14 @@ BLKZEROOUT = 0x127F
 
 def read(device: Path, offset: int, length: int) -> bytes:
     """Return a range of a device; less at its end."""
-    with filesystems.opened(device, os.O_RDONLY | os.O_DIRECT) as descriptor, mmap.mmap(-1, length) as buffer:
+    with opened(device, os.O_RDONLY | os.O_DIRECT) as descriptor, mmap.mmap(-1, length) as buffer:
         return buffer[: os.preadv(descriptor, [buffer], offset)]
 
 
 @contextmanager
 def writing(device: Path) -> Iterator[int]:
     """Yield a descriptor for `write` and `zero`; what they wrote is durable after the body."""
-    with filesystems.opened(device, os.O_WRONLY | os.O_DIRECT) as descriptor:
+    with opened(device, os.O_WRONLY | os.O_DIRECT) as descriptor:
         yield descriptor
         os.fsync(descriptor)
 

@@ -10,6 +10,7 @@ shared (hostpath only: root is a directory that all nodes mount, so that volumes
 import asyncio
 import math
 from collections.abc import Mapping
+from contextlib import closing
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
@@ -81,10 +82,8 @@ class Driver:
         finally:
             if monitor is not None:
                 monitor.cancel()
-            try:
+            with closing(ledger):
                 await locks.drain()  # a successor would undo what the threads are still doing
-            finally:
-                ledger.close()
 
     def check_takeover(self) -> None:
         """Raise StorageError if the pool can't get the sizes of these parameters."""

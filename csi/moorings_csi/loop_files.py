@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from moorings_core.base.atomic_files import sync_directory
+from moorings_core.base.descriptors import opened
 from moorings_core.base.log import get_logger
 from moorings_core.kernel import filesystems, io_limits, loop_devices, mounts
 
@@ -81,7 +82,7 @@ class LoopFiles:
         formatted = False
         with _to_be_filled(self.path(record), record.size) as descriptor:
             if source is not None:
-                with filesystems.opened(self.path(source)) as origin:
+                with opened(self.path(source)) as origin:
                     filesystems.share(origin, descriptor)
             _size(descriptor, record.size, thin=record.thin)
             if source is None and not record.block and not record.encryption:
@@ -93,7 +94,7 @@ class LoopFiles:
 
     def snapshot(self, volume: VolumeRecord, snapshot: SnapshotRecord) -> None:
         """Share a volume's blocks with a snapshot's file."""
-        with _to_be_filled(self.path(snapshot), volume.size) as target, filesystems.opened(self.path(volume)) as source:
+        with _to_be_filled(self.path(snapshot), volume.size) as target, opened(self.path(volume)) as source:
             filesystems.share(source, target)
         sync_directory(self.directory)
 
@@ -104,7 +105,7 @@ class LoopFiles:
 
     def resize(self, record: VolumeRecord, size: int) -> None:
         """Let a file be of `size` bytes; it never shrinks."""
-        with filesystems.opened(self.path(record), os.O_RDWR) as descriptor:
+        with opened(self.path(record), os.O_RDWR) as descriptor:
             if os.fstat(descriptor).st_size < size:
                 _filled(descriptor, size, thin=record.thin)
             os.fsync(descriptor)
@@ -173,7 +174,7 @@ class LoopFiles:
 
     def _write_out(self, volume: VolumeRecord) -> None:
         if device := self._top_device(volume):
-            with filesystems.opened(device) as descriptor:
+            with opened(device) as descriptor:
                 os.fsync(descriptor)
 
     def _mounted(self, volume: VolumeRecord) -> str | None:
@@ -185,7 +186,7 @@ class LoopFiles:
 def _to_be_filled(file: Path, size: int) -> Iterator[int]:
     """Yield a descriptor of a new file that is durable after the body. Raises PoolFull."""
     try:
-        with filesystems.opened(file, os.O_RDWR | os.O_CREAT | os.O_EXCL) as descriptor:
+        with opened(file, os.O_RDWR | os.O_CREAT | os.O_EXCL) as descriptor:
             yield descriptor
             os.fsync(descriptor)
     except OSError as error:

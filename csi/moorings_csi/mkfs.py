@@ -8,6 +8,7 @@ from pathlib import Path
 
 from moorings_core.base import programs
 from moorings_core.base.bounded_cache import BoundedCache
+from moorings_core.base.descriptors import opened
 from moorings_core.kernel import filesystems
 from moorings_core.kernel.ext4 import PORTABLE_FEATURES
 from moorings_core.kernel.open_file_limit import with_initial_limit
@@ -37,11 +38,8 @@ def available_types() -> tuple[str, ...]:
 def make(fs_type: str, device: Path) -> None:
     """Make a file system on a device or a file and wait until it is on disk. Raises StorageError with the tool's words."""
     _run([*MKFS[fs_type], str(device)])
-    descriptor = os.open(device, os.O_RDWR)
-    try:
+    with opened(device, os.O_RDWR) as descriptor:
         os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
 
 
 def is_blank(device: Path) -> bool:

@@ -7,6 +7,7 @@ import os
 from pathlib import Path
 
 from moorings_core.base.atomic_files import sync_directory
+from moorings_core.base.descriptors import opened
 from moorings_core.base.log import get_logger
 from moorings_core.kernel import ext4, filesystems, loop_devices, mounts
 
@@ -69,7 +70,7 @@ def grow(root: Path, size: int) -> None:
     if size < file.stat().st_size:
         return
     try:
-        with filesystems.opened(file, os.O_WRONLY) as descriptor:
+        with opened(file, os.O_WRONLY) as descriptor:
             is_larger = size > os.fstat(descriptor).st_size
             if is_larger:
                 os.ftruncate(descriptor, size)

@@ -292,12 +292,9 @@ class Server:
 @contextlib.contextmanager
 def lab() -> Iterator[Lab]:
     """Make the world, and remove it at the end."""
-    made = Lab()
-    try:
+    with contextlib.closing(Lab()) as made:
         made.build()
         yield made
-    finally:
-        made.close()
 
 
 @contextlib.contextmanager

@@ -26,14 +26,11 @@ class NothingOutside(MooringsError):
 @asynccontextmanager
 async def controller_of(kubeconfig: Path, file: Path | None) -> AsyncIterator[CloudController]:
     """Yield the controllers of a cluster's cloud; none of them runs. Raises MooringsError."""
-    client = HttpClient.from_kubeconfig(kubeconfig)
-    try:
+    async with HttpClient.from_kubeconfig(kubeconfig) as client:
         config = load_file(file) if file else await _cluster_file(client)
         controller = await asyncio.to_thread(_made, client, config)
         await client.list(NODES, limit=1)  # the informer would retry a refusal for an hour
         yield controller
-    finally:
-        await client.close()
 
 
 def controller_without_cluster(file: Path) -> CloudController:

@@ -31,8 +31,7 @@ async def serve(kubeconfig: Path | None, file: Path, *, elect: bool, status_addr
     """Run the controllers until cancelled, in one process at a time. Raises MooringsError where they can't be made."""
     config = load_file(file)
     credentials = kubeconfigs.load(kubeconfig) if kubeconfig else kubeconfigs.in_pod()
-    client = HttpClient(credentials, options=ClientOptions("moorings-cloud"))
-    try:
+    async with HttpClient(credentials, options=ClientOptions("moorings-cloud")) as client:
         component = await asyncio.to_thread(create, "cloud", config.cloud.backend, ServerContext(client, config), config.cloud.parameters)
         if component is None:
             raise NothingToRun(f"{file}: cloud.backend: {config.cloud.backend} has no controllers")
@@ -46,5 +45,3 @@ async def serve(kubeconfig: Path | None, file: Path, *, elect: bool, status_addr
                 await LeaderElector(client, LEASE, f"{socket.gethostname()}_{os.getpid()}").run(supervised)
             else:
                 await supervised()
-    finally:
-        await client.close()

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Collection, Mapping, Sequence
+from contextlib import closing
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -11,12 +12,14 @@ from moorings_cloud.controller.node_controller import NodeController
 from moorings_cloud.controller.node_plan import Machines, is_uninitialized
 from moorings_cloud.controller.route_controller import RouteController
 from moorings_cloud.controller.service_controller import ServiceController
-from moorings_cloud.controller.services import classes_of, ingress_of, stack_of, wants_load_balancer
+from moorings_cloud.controller.services import classes_of, stack_of, wants_load_balancer
 from moorings_cloud.controller.survey import Survey, survey
 from moorings_cloud.engine.intents import NoIntents
 from moorings_cloud.engine.model import Observed, ResourceKey
-from moorings_cloud.engine.provider import HasNoOwnerTag, Quota
+from moorings_cloud.engine.provider import Quota
 from moorings_cloud.engine.stacks import Stacks
+from moorings_core.base.tasks import all_in_background
+from moorings_core.client.cloud_view import ingress_of
 from moorings_core.client.resources import SERVICES
 from moorings_core.config import load_file
 from moorings_core.ports.cloud import ready_condition
@@ -76,15 +79,10 @@ async def apply_once(controller: CloudController) -> tuple[Survey, Survey]:
         services = ServiceController(cloud, await cloud.stacks.call(cloud.provider.read_facts))
         routes = RouteController(cloud, lambda: services.facts, wanted=controller.routes)
         routes.look_again()
-        working = [asyncio.create_task(each.run()) for each in (services, routes)]
-        try:
+        async with all_in_background(each.run() for each in (services, routes)):
             await services.started.wait()
             await services.idle()
             await routes.queue.idle()
-        finally:
-            for task in working:
-                task.cancel()
-            await asyncio.gather(*working, return_exceptions=True)
         await cloud.intents.clear()
         left = await survey(cloud, routes=controller.routes)
         errors = services.queue.errors | routes.queue.errors
@@ -126,24 +124,16 @@ async def sweep(kubeconfig: Path, config: Path | None, *, delete: bool) -> Lefto
 async def sweep_cluster(config: Path, cluster: str, *, delete: bool, delete_disks: bool = False) -> Leftovers:
     """Return everything that a cluster has left which no longer exists; delete it where that is asked. cluster: its UID."""
     make = (await asyncio.to_thread(controller_without_cluster, config)).make
-    stacks = Stacks(await asyncio.to_thread(make, cluster), NoIntents())
-    try:
+    with closing(Stacks(await asyncio.to_thread(make, cluster), NoIntents())) as stacks:
         await stacks.refresh()
         found = [each for stack in sorted(stacks.inventory.stacks) for each in stacks.inventory.stack(stack)]
-        foreign = {resource.key for resource in found if _may_be_foreign(stacks, resource)}
+        foreign = {resource.key for resource in found if stacks.may_be_foreign(resource)}
         doubtful = {str(key): NO_OWNER_TAG for key in foreign if delete}
         network = await swept(stacks, [resource for resource in found if str(resource.key) not in doubtful], delete=delete)
-    finally:
-        stacks.close()
     disks, errors = await asyncio.to_thread(sweep_disks, load_file(config), cluster, delete=delete and delete_disks)
     disk_keys = {disk.key for disk in disks}
     kept = foreign if delete_disks else foreign | disk_keys
     return Leftovers([*found, *disks], delete, {**network.errors, **doubtful, **errors}, kept, disk_keys)
-
-
-def _may_be_foreign(stacks: Stacks, resource: Observed) -> bool:
-    kind = stacks.types[resource.type]
-    return isinstance(kind, HasNoOwnerTag) and not kind.is_abandoned(resource)
 
 
 async def swept(stacks: Stacks, found: Sequence[Observed], *, delete: bool) -> Leftovers:

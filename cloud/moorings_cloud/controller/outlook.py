@@ -4,14 +4,14 @@ from collections.abc import Sequence
 from functools import partial
 
 from moorings_cloud.engine.plan import Step
-from moorings_core.client.cloud_view import addresses_of
+from moorings_core.client.cloud_view import addresses_of, ingress_of
 from moorings_core.client.resources import SERVICES
 from moorings_core.ports.cloud import Outlook
 from moorings_core.ports.objects import Object, key_of
 
 from .context import Cloud
 from .nodes import is_of
-from .services import classes_of, ingress_of, stack_of, wants_load_balancer
+from .services import classes_of, stack_of, wants_load_balancer
 from .survey import Survey, survey
 
 FIREWALL = "firewall"

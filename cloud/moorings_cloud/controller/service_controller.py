@@ -14,6 +14,7 @@ from typing import Any
 from moorings_cloud.engine.errors import CloudError
 from moorings_core.base.bounded_cache import BoundedCache
 from moorings_core.base.log import get_logger
+from moorings_core.client.cloud_view import ingress_of
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import SERVICES
@@ -23,7 +24,7 @@ from .balanced_nodes import BalancedNodes
 from .context import Cloud
 from .member_lists import MemberLists
 from .service_sync import LatestServices, ServiceSync
-from .services import classes_of, ingress_of, is_changed, needs_cleanup, stack_of, wants_load_balancer, with_mode
+from .services import classes_of, is_changed, needs_cleanup, stack_of, wants_load_balancer, with_mode
 from .shared_resources import CLUSTER, SharedResources
 from .stack_queue import StackQueue
 

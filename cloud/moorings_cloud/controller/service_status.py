@@ -5,12 +5,13 @@ from typing import NamedTuple
 
 from moorings_cloud.engine.errors import CloudError
 from moorings_cloud.engine.stacks import StackError
+from moorings_core.client.cloud_view import ingress_of
 from moorings_core.ports import timestamps
 from moorings_core.ports.cloud import PENDING_REASON
 from moorings_core.ports.conditions import dated
 from moorings_core.ports.objects import Object, condition_of
 
-from .services import ingress_of, with_mode
+from .services import with_mode
 
 
 class Readiness(NamedTuple):

@@ -3,7 +3,7 @@
 from collections.abc import Collection
 
 from moorings_cloud.engine.provider import Provider
-from moorings_core.ports.objects import Key, Object, finalizers_of, is_deleting, status_of
+from moorings_core.ports.objects import Key, Object, finalizers_of, is_deleting
 
 FINALIZER = "service.kubernetes.io/load-balancer-cleanup"
 """Keeps a Service until its load balancer is gone. Source: k8s.io/cloud-provider/service/helpers"""
@@ -56,12 +56,6 @@ def is_changed(old: Object, new: Object) -> bool:
         or (before.get("annotations") or {}) != (after.get("annotations") or {})
         or (has_finalizer(old) and not has_finalizer(new))  # the other way it was the controller
     )
-
-
-def ingress_of(service: Object) -> list[Object]:
-    """Return status.loadBalancer.ingress."""
-    status = status_of(service)
-    return list((status.get("loadBalancer") or {}).get("ingress") or ())
 
 
 def with_mode(ingress: list[Object]) -> list[Object]:

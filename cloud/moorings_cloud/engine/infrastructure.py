@@ -7,7 +7,7 @@ stack they can list, and lets `moorings cluster delete` find them from the clust
 """
 
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
 
 from moorings_core.base.backoff import Backoff
@@ -39,11 +39,8 @@ class _Types:
 @contextmanager
 def infrastructure(cloud: str, types: Mapping[str, ResourceType]) -> Iterator[Stacks]:
     """Yield stacks of these types. Nothing is read yet: call `refresh` first."""
-    stacks = Stacks(_Types(cloud, types), NoIntents())
-    try:
+    with closing(Stacks(_Types(cloud, types), NoIntents())) as stacks:
         yield stacks
-    finally:
-        stacks.close()
 
 
 async def converge(stacks: Stacks, stack: str, desired: Sequence[Resource], patience: float = PATIENCE) -> Sequence[Observed]:

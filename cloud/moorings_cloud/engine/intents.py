@@ -10,6 +10,7 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple, Protocol
 
 from moorings_core.base.log import get_logger
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists, NotFound
@@ -66,9 +67,8 @@ class ConfigMapIntents:
 
     async def pending(self) -> Sequence[Intent]:
         """Return what was noted and not removed. A note that can't be read is left out, and logged."""
-        try:
-            found = await self._client.get(CONFIG_MAPS, self._name, NAMESPACE)
-        except NotFound:
+        found = await find(self._client, CONFIG_MAPS, self._name, NAMESPACE)
+        if found is None:
             return ()
         intents: list[Intent] = []
         for token, text in (found.get("data") or {}).items():

@@ -11,7 +11,7 @@ from .intents import IntentLog
 from .inventory import GRACE, Inventory
 from .model import Observed, Resource, ResourceKey
 from .plan import Step, plan
-from .provider import ResourceTypes
+from .provider import HasNoOwnerTag, ResourceTypes
 
 THREADS = 16
 DELETING_THREADS = 4
@@ -82,6 +82,11 @@ class Stacks:
     def is_settled(self, stack: str, desired: Iterable[Resource]) -> bool:
         """Whether a stack is what it should be, as far as is known, and no creation is in doubt."""
         return stack not in self._doubtful and not self.plan(stack, desired)
+
+    def may_be_foreign(self, resource: Observed) -> bool:
+        """Whether a resource that looks like this cluster's could belong to another one."""
+        kind = self.types[resource.type]
+        return isinstance(kind, HasNoOwnerTag) and not kind.is_abandoned(resource)
 
     async def apply(self, stack: str, desired: Sequence[Resource], only: Collection[ResourceKey] | None = None) -> Sequence[Observed]:
         """Make a stack what it should be and return its resources. Not for concurrent calls for the same stack.

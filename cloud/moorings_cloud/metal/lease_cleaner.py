@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Callable, Collection, Iterable
 
 from moorings_core.base.log import get_logger
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import LEASES, SERVICES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Conflict, NotFound
@@ -86,8 +87,5 @@ class LeaseCleaner:
     async def _is_in_use(self, lease: Object) -> bool:
         """The Service may have become a load balancer again during the delay."""
         namespace, _, name = lease["metadata"]["annotations"][SERVICE].partition("/")
-        try:
-            service = await self._client.get(SERVICES, name, namespace)
-        except NotFound:
-            return False
-        return wants_address(service) and lease_name(service) == name_of(lease)
+        service = await find(self._client, SERVICES, name, namespace)
+        return service is not None and wants_address(service) and lease_name(service) == name_of(lease)

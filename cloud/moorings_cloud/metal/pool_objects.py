@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from ipaddress import ip_network
 
+from moorings_core.base.name_lists import some
 from moorings_core.base.scheme.selectors import LabelSelector, from_label_selector
 from moorings_core.ports import timestamps
 from moorings_core.ports.cluster import ClusterConfig
@@ -19,8 +20,6 @@ from .pools import Pool, PoolError, Range, ServiceAllocation, parse_ranges
 
 MOST = (1 << 63) - 1
 """The largest count that a status can hold"""
-NAMED = 5
-"""How many addresses a message names"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,6 +130,5 @@ def describe_outside(outside: Mapping[str, str]) -> str:
     """Return in words which Services keep addresses that a pool no longer has."""
     if not outside:
         return ""
-    named = ", ".join(f"{address} ({service})" for address, service in sorted(outside.items())[:NAMED])
-    more = f" and {len(outside) - NAMED} more" if len(outside) > NAMED else ""
-    return f"Services keep addresses that are no longer in the pool: {named}{more}"
+    named = some([f"{address} ({service})" for address, service in outside.items()])
+    return f"Services keep addresses that are no longer in the pool: {named}"

@@ -7,7 +7,7 @@ gets the policies that the API returns at that moment, not those of a watch that
 import asyncio
 import time
 from collections.abc import Callable, Iterable, Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 from pathlib import Path
 from typing import NamedTuple
 
@@ -207,15 +207,12 @@ class PolicyEnforcer:
 
     async def _listen(self) -> None:
         """Check the rules soon after another program changed them; changes of elements alone are found within PERIOD."""
-        monitor = Monitor(self.table.port, elements=False)
-        try:
+        with closing(Monitor(self.table.port, elements=False)) as monitor:
             while True:
                 if any(change.table in ("", TABLE) for change in await monitor.changes()):
                     self._due = 0.0
                     self._wake.set()
                 await asyncio.sleep(CALM)
-        finally:
-            monitor.close()
 
     async def _recycle_stamps(self) -> None:
         """Erasing takes long on a busy node, so changes and new pods don't wait for it."""

@@ -49,11 +49,8 @@ NOT_A_POD = {
 
 async def run(kubeconfig: Path, origin: queries.Origin, target: str, protocol: str, port: str, domain_name: str) -> tuple[list[str], bool]:
     """Return the answer in lines, and whether every path is allowed. Raises MooringsError, OSError."""
-    client = HttpClient.from_kubeconfig(kubeconfig)
-    try:
+    async with HttpClient.from_kubeconfig(kubeconfig) as client:
         connections = await queries.connections(client, origin, target, protocol, port, domain_name)
-    finally:
-        await client.close()
     return list(explanation.of_connections(connections)), all(connection.allowed for connection in connections)
 
 

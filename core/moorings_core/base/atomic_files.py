@@ -7,6 +7,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import IO
 
+from moorings_core.base.descriptors import opened
+
 
 @contextmanager
 def replacing(path: Path, mode: int = 0o600) -> Iterator[IO[bytes]]:
@@ -35,8 +37,5 @@ def write(path: Path, data: bytes, mode: int = 0o600) -> None:
 
 def sync_directory(path: Path) -> None:
     """Sync a directory: files created, renamed and removed in it are durable. Blocks. Raises OSError."""
-    descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
-    try:
+    with opened(path, os.O_RDONLY | os.O_DIRECTORY) as descriptor:
         os.fsync(descriptor)
-    finally:
-        os.close(descriptor)

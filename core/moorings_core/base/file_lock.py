@@ -7,6 +7,8 @@ from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 from typing import IO, Any
 
+from moorings_core.base.descriptors import opened
+
 
 def exclusive(path: Path, *, create: bool = False, wait: bool = True) -> AbstractContextManager[None]:
     """Hold the lock on a directory or file during a block. Raises OSError; without `wait`, BlockingIOError if it is taken.
@@ -33,9 +35,6 @@ def try_exclusive(file: IO[Any] | int) -> bool:
 
 @contextmanager
 def _locked(path: Path, flags: int, operation: int) -> Iterator[None]:
-    descriptor = os.open(path, flags, 0o600)
-    try:
+    with opened(path, flags, 0o600) as descriptor:
         fcntl.flock(descriptor, operation)
         yield
-    finally:
-        os.close(descriptor)

@@ -13,6 +13,7 @@ from typing import Any, TypeVar
 from moorings_core.base import problems
 from moorings_core.base.backoff import Backoff
 from moorings_core.base.log import get_logger
+from moorings_core.base.tasks import cancel_all
 from moorings_core.ports.errors import first_cause
 
 log = get_logger(__name__)
@@ -59,9 +60,7 @@ async def until(event: asyncio.Event, work: Coroutine[Any, Any, T]) -> T | None:
         first = first_cause(errors)
         raise first from first.__cause__  # which decides a command's advice
     finally:
-        for task in (working, waiting):
-            task.cancel()
-        await asyncio.gather(working, waiting, return_exceptions=True)
+        await cancel_all((working, waiting))
 
 
 def set_on_stop_signal(event: asyncio.Event) -> None:
@@ -138,9 +137,7 @@ class ChangingComponents:
     async def keep(self, wanted: Mapping[Hashable, Run]) -> None:
         """Supervise those that are wanted; end the others, and return when they have ended."""
         gone = [self._tasks.pop(key) for key in list(self._tasks) if key not in wanted]
-        for task in gone:
-            task.cancel()
-        await asyncio.gather(*gone, return_exceptions=True)
+        await cancel_all(gone)
         for key, run in wanted.items():
             if key not in self._tasks:
                 self._tasks[key] = asyncio.create_task(supervise(self._name, run), name=self._name)

@@ -167,11 +167,8 @@ def _run(kubeconfig: Path | None, work: Callable[[HttpClient], Awaitable[None]])
     from moorings_core.processes.standalone.connection import connect
 
     async def connected() -> None:
-        client = connect(kubeconfig, "moorings-controller")
-        try:
+        async with connect(kubeconfig, "moorings-controller") as client:
             await work(client)
-        finally:
-            await client.close()
 
     setup_logging("INFO")
     asyncio.run(connected())

@@ -38,11 +38,8 @@ def with_client(kubeconfig: Path, work: Callable[[HttpClient], Awaitable[T]]) ->
 
 async def connected(kubeconfig: Path, work: Callable[[HttpClient], Awaitable[T]]) -> T:
     """Return what work returns, with a client that is closed afterwards. Raises KubeconfigError, and what it raises."""
-    client = HttpClient.from_kubeconfig(kubeconfig)
-    try:
+    async with HttpClient.from_kubeconfig(kubeconfig) as client:
         return await work(client)
-    finally:
-        await client.close()
 
 
 async def cluster_config(client: HttpClient) -> ClusterConfig:

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 
 from moorings_core.base.component_helpers.node_removal import Placement, is_evictable, pinned_values
 from moorings_core.base.component_helpers.workload_health import owner_of
+from moorings_core.client.lookup import is_gone
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Conflict, Forbidden, MooringsError, NotFound, TooManyRequests
 from moorings_core.ports.losses import Loss, Waiver
@@ -182,7 +183,7 @@ async def evict(
             while left:
                 waiting = await last.waiting() if last else ()
                 for name, pod in tuple(left.items()):
-                    if uid_of(pod) in waiting and not await _is_gone(client, pod):
+                    if uid_of(pod) in waiting and not await is_gone(client, PODS, pod):
                         reasons[name] = WAITS
                         continue
                     if name not in evicted and (reason := await _refused(client, pod)):
@@ -192,7 +193,7 @@ async def evict(
                         continue
                     evicted.add(name)
                     reasons[name] = "it has not terminated yet"
-                    if await _is_gone(client, pod):
+                    if await is_gone(client, PODS, pod):
                         del left[name]
                 await asyncio.sleep(POLL_SECONDS if left else 0)
     except TimeoutError:
@@ -214,7 +215,7 @@ async def _refused(client: Client, pod: Object) -> str:
     except NotFound:
         return ""
     except Conflict as error:
-        return "" if await _is_gone(client, pod) else str(error)
+        return "" if await is_gone(client, PODS, pod) else str(error)
     except TooManyRequests as error:
         causes = (error.details or {}).get("causes", ())
         return " ".join(cause["message"] for cause in causes) or str(error)
@@ -222,17 +223,8 @@ async def _refused(client: Client, pod: Object) -> str:
         # 500: the pod has several budgets, or a webhook is down. A pod of a terminating namespace goes without an eviction.
         if error.code < 500 and not error.is_namespace_terminating:
             raise
-        return "" if await _is_gone(client, pod) else str(error)
+        return "" if await is_gone(client, PODS, pod) else str(error)
     return ""
-
-
-async def _is_gone(client: Client, pod: Object) -> bool:
-    metadata = pod["metadata"]
-    try:
-        found = await client.get(PODS, metadata["name"], metadata["namespace"])
-    except NotFound:
-        return True
-    return bool(uid_of(found) != metadata["uid"])  # a StatefulSet's next one
 
 
 async def cordon(client: Client, node: str) -> bool:

@@ -15,7 +15,7 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, Self
 from urllib.parse import quote, urlencode, urlsplit
 
 import orjson
@@ -222,6 +222,12 @@ class HttpClient:
     async def document(self, path: str, query: Mapping[str, str]) -> Object:
         """Return the response of an aggregated API server. Raises NotFound where none does."""
         return await self._call("GET", path, query)
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *error: object) -> None:
+        await self.close()
 
     async def close(self) -> None:
         """Close every connection; watches and streams end with ServiceUnavailable."""

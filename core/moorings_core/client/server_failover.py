@@ -14,6 +14,7 @@ from moorings_core.base import atomic_files
 from moorings_core.base.addresses import url_host
 from moorings_core.base.log import RepeatFilter, get_logger
 from moorings_core.base.pki.kubeconfig import SERVER_NAME
+from moorings_core.base.tasks import all_in_background
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import Object
 
@@ -70,26 +71,18 @@ class ServerFailover:
         """Return whether it has moved. The others are asked in random order, and the first that is ready is taken: so agents spread."""
         present = self._client.credentials.server
         others = list({self._configured.server, *self._servers} - {present})
-        asking = [asyncio.create_task(self._ask(url)) for url in random.sample(others, len(others))]
-        try:
+        async with all_in_background(self._ask(url) for url in random.sample(others, len(others))) as asking:
             for answer in asyncio.as_completed(asking):
                 if (found := await answer) is not None:
                     log.warning("API server is not ready, moving to another one", server=present, to=found.server)
                     self._client.move_to(found)
                     return True
             return False
-        finally:
-            for task in asking:
-                task.cancel()
-            await asyncio.gather(*asking, return_exceptions=True)
 
     async def _ask(self, url: str) -> Credentials | None:
         name = self._configured.server_name if url == self._configured.server else SERVER_NAME
-        client = HttpClient(replace(self._client.credentials, server=url, server_name=name))
-        try:
+        async with HttpClient(replace(self._client.credentials, server=url, server_name=name)) as client:
             return client.credentials if await _is_ready(client) else None
-        finally:
-            await client.close()
 
 
 async def _is_ready(client: HttpClient) -> bool:

@@ -19,6 +19,7 @@ from typing import NamedTuple, Protocol
 import httptools
 
 from moorings_core.base.limits import MAX_RESPONSE_BYTES
+from moorings_core.base.tasks import cancel_all
 
 CONNECT_TIMEOUT = 10.0
 MAX_HEAD_BYTES = 256 * 1024
@@ -398,9 +399,7 @@ class Pool:
         waits = [asyncio.create_task(connection.writer.wait_closed()) for connection in connections]
         if waits:
             await asyncio.wait(waits, timeout=1)
-            for task in waits:
-                task.cancel()
-            await asyncio.gather(*waits, return_exceptions=True)
+            await cancel_all(waits)
 
 
 def detect_dead_peers(sock: socket.socket | None) -> None:

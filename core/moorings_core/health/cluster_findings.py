@@ -1,7 +1,7 @@
 """What needs attention in a cluster, each with the command for it. Pure."""
 
 import re
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 
@@ -20,14 +20,8 @@ from moorings_core.ports.objects import Object, annotations_of, condition_of, ke
 
 AGENT_LOG = "journalctl -u moorings-agent, on {}"
 SERVER_LOG = "journalctl -u moorings-server, on {}"
-NAMED = 5
 PRESSURES = ("MemoryPressure", "DiskPressure", "PIDPressure")
 ERRORS = {component: f"moorings.dev/{component}-error" for component in ("network", "proxy", "storage")}
-
-
-def some(names: Collection[str]) -> str:
-    """Return the first of some names, and how many more there are."""
-    return ", ".join(sorted(names)[:NAMED]) + f" and {len(names) - NAMED} more" * (len(names) > NAMED)
 
 
 def old_releases(leases: Sequence[Object], found: Sequence[Object]) -> Iterator[Finding]:

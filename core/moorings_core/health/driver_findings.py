@@ -5,11 +5,10 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from moorings_core.base.name_lists import some
 from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import PROVISIONER
 from moorings_core.ports.findings import Finding
 from moorings_core.ports.objects import Object, annotation_of, condition_of, key_of, resource_version_of, status_of, uid_of
-
-from .cluster_findings import some
 
 FAILURE = re.compile(r"(\w+): (UNAVAILABLE|INTERNAL|UNKNOWN|DEADLINE_EXCEEDED|PERMISSION_DENIED|UNAUTHENTICATED|RESOURCE_EXHAUSTED): .*")
 """The text of a CsiError. The other codes mean that the request is wrong, which is for the claim's owner to correct"""

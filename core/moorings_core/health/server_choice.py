@@ -4,6 +4,7 @@ import asyncio
 from contextlib import suppress
 from dataclasses import replace
 
+from moorings_core.base.tasks import all_in_background
 from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import Credentials
 from moorings_core.ports.errors import ApiError
@@ -19,26 +20,18 @@ async def move_to_ready_server(client: HttpClient) -> list[Finding]:
     own = client.credentials
     if not own.other_servers or await _if_ready(own):
         return []
-    probes = [asyncio.create_task(_if_ready(replace(own, server=url))) for url in own.other_servers]
-    try:
+    async with all_in_background(_if_ready(replace(own, server=url)) for url in own.other_servers) as probes:
         for probe in asyncio.as_completed(probes):
             if other := await probe:
                 client.move_to(other)
                 text = f"the kubeconfig's server {own.server} is silent or not ready, so {other.server} was asked"
                 return [Finding.failed("servers", text, f"{SERVER_LOG.format('that server')}; meanwhile: kubectl --server {other.server}")]
         return []
-    finally:
-        for task in probes:
-            task.cancel()
-        await asyncio.gather(*probes, return_exceptions=True)
 
 
 async def _if_ready(credentials: Credentials) -> Credentials | None:
     with suppress(ApiError, OSError, ValueError):  # ValueError: the URL was edited by hand
-        client = HttpClient(credentials, timeout=PROBE_SECONDS)
-        try:
+        async with HttpClient(credentials, timeout=PROBE_SECONDS) as client:
             if (await client.raw("GET", "/readyz")).status == 200:
                 return credentials
-        finally:
-            await client.close()
     return None

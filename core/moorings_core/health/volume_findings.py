@@ -4,12 +4,12 @@ from collections.abc import Iterator
 from datetime import datetime
 
 from moorings_core.base.component_helpers.volume_nodes import is_released, is_stranded, stranded_advice
+from moorings_core.base.name_lists import some
 from moorings_core.ports import timestamps
 from moorings_core.ports.findings import Finding
 from moorings_core.ports.objects import Object, is_deleting, key_of, labels_of, name_of
 from moorings_core.volumes.volume_moves import COMPLETED, FAILED, RESUMING, SWAP, phase_of
 
-from .cluster_findings import some
 from .snapshot import Snapshot
 
 RESUME_SECONDS = 120

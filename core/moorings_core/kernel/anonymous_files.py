@@ -3,22 +3,18 @@
 Pythons built against an older glibc, such as conda-forge's, have no `os.memfd_create`, though the machine's C library has the function.
 """
 
-import ctypes
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from moorings_core.kernel.libc import checked, libc
+
 MFD_CLOEXEC = 1
-_libc = ctypes.CDLL(None, use_errno=True)
 
 
 def create(name: str) -> int:
     """Return the descriptor of an empty file, which is closed at an execve. Raises OSError."""
-    descriptor: int = _libc.memfd_create(name.encode(), MFD_CLOEXEC)
-    if descriptor < 0:
-        number = ctypes.get_errno()
-        raise OSError(number, os.strerror(number), name)
-    return descriptor
+    return checked(libc.memfd_create(name.encode(), MFD_CLOEXEC), name)
 
 
 @contextmanager

@@ -7,6 +7,9 @@ import ctypes
 import os
 import struct
 
+from moorings_core.base.descriptors import closing_descriptor
+from moorings_core.kernel.libc import checked, libc
+
 OPENAT2 = 437
 FSOPEN = 430
 FSCONFIG = 431
@@ -16,27 +19,16 @@ NO_SYMLINKS = 0x04
 BENEATH = 0x08
 CLOEXEC = 1
 CMD_CREATE = 6
-_libc = ctypes.CDLL(None, use_errno=True)
 
 
 def open_beneath(root: int, path: str, flags: int) -> int:
     """Open a path below a directory without following any link. Raises OSError (ELOOP: a link is in the way, EXDEV: a mount)."""
     how = struct.pack("=QQQ", flags | os.O_CLOEXEC, 0, NO_XDEV | NO_SYMLINKS | BENEATH)
-    return _checked(_libc.syscall(OPENAT2, root, os.fsencode(path), how, ctypes.c_size_t(len(how))), path)
+    return checked(libc.syscall(OPENAT2, root, os.fsencode(path), how, ctypes.c_size_t(len(how))), path)
 
 
 def detached_mount(fs_type: str) -> int:
     """Return a descriptor of the root of a kernel file system, in no mount table: it goes with the descriptor. Raises OSError."""
-    context = _checked(_libc.syscall(FSOPEN, fs_type.encode(), CLOEXEC), fs_type)
-    try:
-        _checked(_libc.syscall(FSCONFIG, context, CMD_CREATE, None, None, 0), fs_type)
-        return _checked(_libc.syscall(FSMOUNT, context, CLOEXEC, 0), fs_type)
-    finally:
-        os.close(context)
-
-
-def _checked(result: int, what: str) -> int:
-    if result < 0:
-        number = ctypes.get_errno()
-        raise OSError(number, os.strerror(number), what)
-    return result
+    with closing_descriptor(checked(libc.syscall(FSOPEN, fs_type.encode(), CLOEXEC), fs_type)) as context:
+        checked(libc.syscall(FSCONFIG, context, CMD_CREATE, None, None, 0), fs_type)
+        return checked(libc.syscall(FSMOUNT, context, CLOEXEC, 0), fs_type)

@@ -15,6 +15,7 @@ from functools import cache
 from pathlib import Path
 
 from moorings_core.base import file_lock
+from moorings_core.base.descriptors import closing_descriptor, opened
 from moorings_core.ports.errors import MooringsError
 
 from .mounts import mount, mount_table
@@ -127,15 +128,10 @@ def pin(fd: int, path: Path) -> None:
 @contextmanager
 def attached(program: int, cgroup: Path, hook: int) -> Iterator[int]:
     """Attach a program to a cgroup of v2, alongside others; a link that is pinned within the block stays."""
-    directory = os.open(cgroup, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
-    try:
+    with opened(cgroup, os.O_RDONLY | os.O_DIRECTORY) as directory:
         link = _check(_library().bpf_link_create(program, directory, hook, None), cgroup)
-    finally:
-        os.close(directory)
-    try:
+    with closing_descriptor(link):
         yield link
-    finally:
-        os.close(link)
 
 
 def attach_to_ingress(program: int, interface: int) -> int:
@@ -155,20 +151,14 @@ def open_map(path: Path, key_size: int, value_size: int) -> Map:
 
 def cgroup_of(link: Path) -> int:
     """Return the id (inode) of the cgroup that a pinned link's program works for, 0 when it was detached. Raises OSError."""
-    fd = _check(_library().bpf_obj_get(str(link).encode()), link)
-    try:
+    with closing_descriptor(_check(_library().bpf_obj_get(str(link).encode()), link)) as fd:
         return int(_LINK_CGROUP.unpack_from(_info(fd, link))[4])
-    finally:
-        os.close(fd)
 
 
 def detach(link: Path) -> None:
     """Detach a pinned link's program at once; removing only the pin would leave the time to the kernel. Raises OSError."""
-    fd = _check(_library().bpf_obj_get(str(link).encode()), link)
-    try:
+    with closing_descriptor(_check(_library().bpf_obj_get(str(link).encode()), link)) as fd:
         _check(_library().bpf_link_detach(fd), link)
-    finally:
-        os.close(fd)
 
 
 def mount_file_system(where: Path = FILE_SYSTEM) -> None:

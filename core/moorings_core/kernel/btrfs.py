@@ -6,13 +6,13 @@ Calls block: run them in a thread. Paths are of directories on a btrfs file syst
 import ctypes
 import errno
 import fcntl
-import os
 import struct
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from .filesystems import opened
+from moorings_core.base.descriptors import opened
+from moorings_core.kernel.libc import checked, libc
 
 CREATE = 0x5000940E
 DESTROY = 0x5000940F
@@ -36,7 +36,6 @@ FIRST_OBJECT = 256
 NAME_BYTES = 4088
 SNAPSHOT_NAME_BYTES = 4040
 SUBVOLUME_INODE = 256
-_libc = ctypes.CDLL(None, use_errno=True)
 
 
 def enable_quota(directory: Path) -> None:
@@ -159,9 +158,7 @@ def remove_group(directory: Path, group: int) -> bool:
 
 def _control(descriptor: int, request: int, argument: bytes) -> None:
     """Call ioctl(2) and let other threads run; with an argument over 1 KiB Python's own keeps them waiting, here for a whole commit."""
-    if _libc.ioctl(descriptor, ctypes.c_ulong(request), argument) < 0:
-        number = ctypes.get_errno()
-        raise OSError(number, os.strerror(number))
+    checked(libc.ioctl(descriptor, ctypes.c_ulong(request), argument))
 
 
 def _root_of(descriptor: int) -> int:

@@ -11,9 +11,10 @@ import struct
 from contextlib import suppress
 from pathlib import Path
 
+from moorings_core.base.descriptors import opened
 from moorings_core.base.polling import Attempts
 
-from . import block_devices, filesystems, mounts
+from . import block_devices, mounts
 
 NODES = Path("/dev/mapper")
 LUKS_PREFIX = "moorings-luks-"
@@ -135,7 +136,7 @@ def _call(request: int, name: str, flags: int = 0) -> int:
         with suppress(FileExistsError):
             os.mknod(control, stat.S_IFCHR | 0o600, CONTROL_NUMBER)
     buffer = bytearray(_REQUEST.pack(4, 0, 0, _REQUEST.size, 0, 0, 0, flags, 0, 0, 0, name.encode()))
-    with filesystems.opened(control, os.O_RDWR) as descriptor:
+    with opened(control, os.O_RDWR) as descriptor:
         try:
             fcntl.ioctl(descriptor, request, buffer)
         except OSError as error:

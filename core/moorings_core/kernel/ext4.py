@@ -9,9 +9,10 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from moorings_core.base import programs
+from moorings_core.base.descriptors import opened
 from moorings_core.base.log import get_logger
 
-from . import block_devices, filesystems
+from . import block_devices
 from .open_file_limit import with_initial_limit
 
 log = get_logger(__name__)
@@ -57,7 +58,7 @@ def error_count(device_number: int) -> int:
 
 
 def _check(device: Path) -> None:
-    with filesystems.opened(device) as descriptor:
+    with opened(device) as descriptor:
         magic, state, features, errors = SUPERBLOCK.unpack(os.pread(descriptor, SUPERBLOCK.size, SUPERBLOCK_AT))
     # An error may be noted only in the journal, so e2fsck replays that too. It then reads no further if all is well.
     if magic != MAGIC or (state == STATE_CLEAN and not errors and not features & NEEDS_RECOVERY):

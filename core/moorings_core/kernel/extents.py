@@ -11,6 +11,8 @@ import struct
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from moorings_core.kernel.libc import checked, libc
+
 FIEMAP = 0xC020660B
 GET_FLAGS = 0x80086601
 TREE_SEARCH_V2 = 0xC0709411
@@ -32,8 +34,7 @@ _MAPPED = struct.Struct("=QQQ16xI12x")
 _SEARCH = struct.Struct("=7Q4I32xQ")
 _FOUND = struct.Struct("=QQQII")
 _ITEM = struct.Struct("<QQ4xBQQQQ")
-_libc = ctypes.CDLL(None, use_errno=True)
-_libc.fallocate.argtypes = (ctypes.c_int, ctypes.c_int, ctypes.c_int64, ctypes.c_int64)
+libc.fallocate.argtypes = (ctypes.c_int, ctypes.c_int, ctypes.c_int64, ctypes.c_int64)
 
 
 class Extent(NamedTuple):
@@ -62,9 +63,7 @@ def data_ranges(descriptor: int, size: int) -> Iterator[tuple[int, int]]:
 
 def punch_hole(descriptor: int, start: int, end: int) -> None:
     """Free a range of a file, which then reads as zeros. Raises OSError (EOPNOTSUPP: the file system has no holes)."""
-    if _libc.fallocate(descriptor, KEEP_SIZE | PUNCH_HOLE, start, end - start) != 0:
-        number = ctypes.get_errno()
-        raise OSError(number, os.strerror(number))
+    checked(libc.fallocate(descriptor, KEEP_SIZE | PUNCH_HOLE, start, end - start))
 
 
 def inode_flags(descriptor: int) -> int:

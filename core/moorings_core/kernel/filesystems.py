@@ -12,6 +12,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+from moorings_core.base.descriptors import opened
+from moorings_core.kernel.libc import checked, libc
+
 FIFREEZE = 0xC0045877
 FITHAW = 0xC0045878
 FICLONE = 0x40049409
@@ -33,7 +36,6 @@ HURRY = Path("/sys/kernel/rcu_expedited")
 OURS = "2"
 
 _HANDLE_REQUEST = struct.Struct("=I4xQI4xQI4xQQ")
-_libc = ctypes.CDLL(None, use_errno=True)
 
 
 def is_known(fs_type: str) -> bool:
@@ -41,21 +43,11 @@ def is_known(fs_type: str) -> bool:
 
     Source: fsopen(2), Linux 5.2. Without the rights for that the types that are loaded count.
     """
-    descriptor = _libc.syscall(FSOPEN, fs_type.encode(), FSOPEN_CLOEXEC)
+    descriptor = libc.syscall(FSOPEN, fs_type.encode(), FSOPEN_CLOEXEC)
     if descriptor >= 0:
         os.close(descriptor)
         return True
     return ctypes.get_errno() != errno.ENODEV and fs_type in Path("/proc/filesystems").read_text().split()
-
-
-@contextmanager
-def opened(path: str | Path, flags: int = os.O_RDONLY) -> Iterator[int]:
-    """Yield a descriptor of a file or directory."""
-    descriptor = os.open(path, flags | os.O_CLOEXEC)
-    try:
-        yield descriptor
-    finally:
-        os.close(descriptor)
 
 
 def open_unstamped(path: str | Path, flags: int) -> int:
@@ -151,8 +143,7 @@ def shares_blocks(one: Path, other: Path) -> bool:
 def sync(path: str | Path) -> None:
     """Write a whole file system out."""
     with opened(path) as descriptor:
-        if _libc.syncfs(descriptor) != 0:
-            raise OSError(ctypes.get_errno(), "syncfs", str(path))
+        checked(libc.syncfs(descriptor), str(path))
 
 
 def shut_down(descriptor: int) -> None:

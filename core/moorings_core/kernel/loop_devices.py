@@ -14,6 +14,7 @@ from functools import partial
 from itertools import islice
 from pathlib import Path
 
+from moorings_core.base.descriptors import closing_descriptor, opened
 from moorings_core.base.polling import Attempts
 
 from . import block_devices, filesystems
@@ -99,7 +100,7 @@ def named(name: str) -> list[str]:
 def backing_path(path: str) -> str:
     """Return the path of a device's file in the mount namespace that attached it; "" for a free device."""
     try:
-        with filesystems.opened(f"/sys/block/{os.path.basename(path)}/loop/backing_file") as descriptor:
+        with opened(f"/sys/block/{os.path.basename(path)}/loop/backing_file") as descriptor:
             return os.fsdecode(os.read(descriptor, MAX_BACKING_NAME)).strip().removesuffix(" (deleted)")
     except OSError as error:
         if error.errno not in (errno.ENOENT, errno.ENODEV):  # ENODEV: detached meanwhile
@@ -137,7 +138,7 @@ def borrowed(file: Path, *, block_size: int = 0) -> Iterator[Loop]:
     with ExitStack() as stack:
         if known is not None:
             with suppress(OSError):  # detached meanwhile
-                stack.enter_context(_opened(known.path))
+                stack.enter_context(opened(known.path, os.O_RDWR))
         if known is None or _status(known.path) != known:
             known = stack.enter_context(_new_device(file, DIRECT_IO | AUTOCLEAR, block_size, discard=False))
         yield known
@@ -147,17 +148,14 @@ def borrowed(file: Path, *, block_size: int = 0) -> Iterator[Loop]:
 def _new_device(file: str | Path, flags: int, block_size: int, *, discard: bool) -> Iterator[Loop]:
     """Attach a free device, and keep it open during the block."""
     backing = identity(file)
-    descriptor = filesystems.open_unstamped(file, os.O_RDONLY if flags & READ_ONLY else os.O_RDWR)
-    try:
+    with closing_descriptor(filesystems.open_unstamped(file, os.O_RDONLY if flags & READ_ONLY else os.O_RDWR)) as descriptor:
         for number in islice(_free_numbers(discard), ATTACH_TRIES):
             path = _node(number)
-            with _opened(path) as device:
+            with opened(path, os.O_RDWR) as device:
                 if _configure(device, descriptor, flags, block_size):
                     _last[backing] = path
                     yield Loop(path, backing)
                     return
-    finally:
-        os.close(descriptor)
     raise OSError(errno.EBUSY, "no free loop device", str(file))
 
 
@@ -198,7 +196,7 @@ def detach_if_backed_by(path: str, file: str) -> None:
 def _detach_if(path: str, is_meant: Callable[[], bool]) -> None:
     """A device that clears itself can go to another file at any moment, except while it is open."""
     try:
-        with _opened(path) as device:
+        with opened(path, os.O_RDWR) as device:
             if is_meant():
                 fcntl.ioctl(device, LOOP_CLR_FD, 0)
     except OSError as error:
@@ -212,7 +210,7 @@ def _is_mounted(path: str) -> bool:
 
 def refresh_capacity(path: str) -> None:
     """Tell an attached device that its file has grown."""
-    with _opened(path) as device:
+    with opened(path, os.O_RDWR) as device:
         fcntl.ioctl(device, LOOP_SET_CAPACITY, 0)
 
 
@@ -243,7 +241,7 @@ def refuse_discard(path: str) -> None:
 
 def set_autoclear(path: str) -> None:
     """Let an attached device go with its last user: a mount that ends, also with its namespace, leaves nothing behind."""
-    with _opened(path) as device:
+    with opened(path, os.O_RDWR) as device:
         raw = bytearray(fcntl.ioctl(device, LOOP_GET_STATUS64, bytes(_INFO.size)))
         fields = list(_INFO.unpack(raw))
         fields[_FLAGS_FIELD] |= AUTOCLEAR
@@ -254,17 +252,8 @@ def _attribute(path: str, name: str) -> Path:
     return Path("/sys/block") / Path(path).name / name
 
 
-@contextmanager
-def _opened(path: str) -> Iterator[int]:
-    descriptor = os.open(path, os.O_RDWR | os.O_CLOEXEC)
-    try:
-        yield descriptor
-    finally:
-        os.close(descriptor)
-
-
 def _control(request: int, argument: int = 0) -> int:
-    with _opened("/dev/loop-control") as control:
+    with opened("/dev/loop-control", os.O_RDWR) as control:
         return fcntl.ioctl(control, request, argument)
 
 
@@ -308,7 +297,7 @@ def _configure(device: int, descriptor: int, flags: int, block_size: int) -> boo
 
 def _status(path: str) -> Loop | None:
     try:
-        with _opened(path) as device:
+        with opened(path, os.O_RDWR) as device:
             raw = fcntl.ioctl(device, LOOP_GET_STATUS64, bytes(_INFO.size))
     except OSError as error:
         if error.errno in (errno.ENXIO, errno.ENOENT):  # detached between the listing and now

@@ -16,8 +16,10 @@ from enum import IntFlag
 from pathlib import Path
 from typing import TypeVar
 
+from moorings_core.base.descriptors import closing_descriptor, opened
+from moorings_core.kernel.libc import checked, libc
+
 T = TypeVar("T")
-_libc = ctypes.CDLL(None, use_errno=True)
 
 
 class MountFlag(IntFlag):
@@ -135,11 +137,8 @@ def _mount_with(mount_id: int) -> Mount | None:
 
 def _mount_id(path: str) -> int:
     """Return the id of the mount that a path is on."""
-    descriptor = os.open(path, os.O_PATH | os.O_CLOEXEC)
-    try:
+    with opened(path, os.O_PATH) as descriptor:
         info = Path(f"/proc/self/fdinfo/{descriptor}").read_text()
-    finally:
-        os.close(descriptor)
     return int(info.partition("mnt_id:")[2].split()[0])
 
 
@@ -175,20 +174,18 @@ def bind(source: str | Path, target: str | Path, *, read_only: bool = False, rec
 
 def cover(source: Path, target: Path) -> None:
     """Mount a file on another one. Unlike `bind`, it covers a symbolic link itself. Raises OSError. Source: move_mount(2)."""
-    tree = _checked(_libc.syscall(_OPEN_TREE, _AT_FDCWD, os.fsencode(source), _CLONE_TREE | os.O_CLOEXEC), str(source))
-    try:
-        _checked(_libc.syscall(_MOVE_MOUNT, tree, b"", _AT_FDCWD, os.fsencode(target), _FROM_DESCRIPTOR), str(target))
-    finally:
-        os.close(tree)
+    tree = checked(libc.syscall(_OPEN_TREE, _AT_FDCWD, os.fsencode(source), _CLONE_TREE | os.O_CLOEXEC), str(source))
+    with closing_descriptor(tree):
+        checked(libc.syscall(_MOVE_MOUNT, tree, b"", _AT_FDCWD, os.fsencode(target), _FROM_DESCRIPTOR), str(target))
 
 
 def call_in(namespace: str, function: Callable[[], T]) -> T:
     """Call a function in another mount namespace. Raises OSError."""
 
     def call() -> T:
-        _checked(_libc.unshare(_CLONE_FS), namespace)  # setns(2) refuses a thread that shares its root with others
+        checked(libc.unshare(_CLONE_FS), namespace)  # setns(2) refuses a thread that shares its root with others
         with open(namespace, "rb") as file:
-            _checked(_libc.setns(file.fileno(), 0), namespace)
+            checked(libc.setns(file.fileno(), 0), namespace)
         return function()
 
     with ThreadPoolExecutor(1, "mntns") as thread:
@@ -197,43 +194,28 @@ def call_in(namespace: str, function: Callable[[], T]) -> T:
 
 def forget_lookups(mount_point: str) -> None:
     """Drop the unused names that a file system has cached, in any namespace. Raises OSError. Source: fs/super.c, reconfigure_super."""
-    context = _checked(_libc.syscall(_FSPICK, _AT_FDCWD, os.fsencode(mount_point), _FSPICK_CLOEXEC), mount_point)
-    try:
-        _checked(_libc.syscall(_FSCONFIG, context, _RECONFIGURE, None, None, 0), mount_point)
-    finally:
-        os.close(context)
+    with closing_descriptor(checked(libc.syscall(_FSPICK, _AT_FDCWD, os.fsencode(mount_point), _FSPICK_CLOEXEC), mount_point)) as context:
+        checked(libc.syscall(_FSCONFIG, context, _RECONFIGURE, None, None, 0), mount_point)
 
 
 def bind_from(namespace: str, path: Path) -> None:
     """Mount at a path what another mount namespace has at and below it. Raises OSError."""
-    tree = _open_tree(namespace, _AT_FDCWD, str(path), _CLONE_TREE)
-    try:
-        _checked(_libc.syscall(_MOVE_MOUNT, tree, b"", _AT_FDCWD, os.fsencode(path), _FROM_DESCRIPTOR), str(path))
-    finally:
-        os.close(tree)
+    with closing_descriptor(_open_tree(namespace, _AT_FDCWD, str(path), _CLONE_TREE)) as tree:
+        checked(libc.syscall(_MOVE_MOUNT, tree, b"", _AT_FDCWD, os.fsencode(path), _FROM_DESCRIPTOR), str(path))
     set_propagation(path, MountFlag.SLAVE | MountFlag.RECURSIVE)  # else an unmount here would reach the other namespace
 
 
 def clone(process: int, original: Mount) -> int:
     """Return an O_PATH descriptor of a copy of a process' mount, in no namespace. Raises OSError if its path leads elsewhere by now."""
-    descriptor = os.open(f"/proc/{process}/root{original.path}", os.O_PATH | os.O_CLOEXEC)
-    try:
+    with opened(f"/proc/{process}/root{original.path}", os.O_PATH) as descriptor:
         # Ids are reused, but not while the mount is open.
         if _mount_id(f"/proc/self/fd/{descriptor}") != original.id or original not in mount_table(str(process)):
             raise OSError(errno.ESTALE, f"no longer a mount of {original.source}", original.path)
         return _open_tree(f"/proc/{process}/ns/mnt", descriptor, "", _CLONE_DESCRIPTOR)
-    finally:
-        os.close(descriptor)
 
 
 def _open_tree(namespace: str, directory: int, path: str, flags: int) -> int:
-    return call_in(namespace, lambda: _checked(_libc.syscall(_OPEN_TREE, directory, os.fsencode(path), flags | os.O_CLOEXEC), path))
-
-
-def _checked(result: int, path: str) -> int:
-    if result < 0:
-        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), path)
-    return result
+    return call_in(namespace, lambda: checked(libc.syscall(_OPEN_TREE, directory, os.fsencode(path), flags | os.O_CLOEXEC), path))
 
 
 def remount_bind(target: str | Path, options: Sequence[str]) -> None:
@@ -259,9 +241,7 @@ def set_propagation(target: str | Path, flags: MountFlag) -> None:
 
 def unmount(target: str | Path, *, detach: bool = False) -> None:
     """Unmount the topmost mount at target. Raises OSError (EBUSY: in use; EINVAL: no mount point)."""
-    if _libc.umount2(os.fsencode(target), DETACH if detach else 0) != 0:
-        error = ctypes.get_errno()
-        raise OSError(error, os.strerror(error), str(target))
+    checked(libc.umount2(os.fsencode(target), DETACH if detach else 0), str(target))
 
 
 def unmount_all(target: str | Path) -> None:
@@ -272,7 +252,7 @@ def unmount_all(target: str | Path) -> None:
 
 def _mount(source: str, target: str, fs_type: str, flags: MountFlag, data: str) -> None:
     arguments = (os.fsencode(source), os.fsencode(target), fs_type.encode(), ctypes.c_ulong(flags), data.encode() or None)
-    if _libc.mount(*arguments) != 0:
+    if libc.mount(*arguments) != 0:
         error = ctypes.get_errno()
         raise OSError(error, os.strerror(error), source, None, target)
 

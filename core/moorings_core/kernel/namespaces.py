@@ -5,15 +5,15 @@ Source: setns(2), unshare(2), network_namespaces(7).
 
 from __future__ import annotations
 
-import ctypes
 import fcntl
 import os
 import sys
 import threading
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from functools import cache
 from typing import TypeVar
+
+from moorings_core.kernel.libc import checked, libc
 
 T = TypeVar("T")
 CLONE_NEWNS = 0x20000
@@ -65,18 +65,14 @@ def call_in_new(function: Callable[[], T]) -> T:
 
 def unshare(flags: int) -> None:
     """Move the calling thread into new namespaces; only its children are in a new PID namespace. Raises OSError."""
-    if _libc().unshare(flags):
-        number = ctypes.get_errno()
-        raise OSError(number, os.strerror(number), "unshare")
+    checked(libc.unshare(flags), "unshare")
 
 
 def enter(netns: str | int) -> None:
     """Move the calling thread, and threads that it starts from now on, into a network namespace for good. Raises OSError."""
     fd = os.open(netns, os.O_RDONLY | os.O_CLOEXEC) if isinstance(netns, str) else netns
     try:
-        if _libc().setns(fd, CLONE_NEWNET):
-            number = ctypes.get_errno()
-            raise OSError(number, os.strerror(number), str(netns))
+        checked(libc.setns(fd, CLONE_NEWNET), str(netns))
     finally:
         if isinstance(netns, str):
             os.close(fd)
@@ -84,9 +80,7 @@ def enter(netns: str | int) -> None:
 
 def join(descriptor: int) -> None:
     """Enter any namespace. A user namespace needs a single thread, and a mount namespace an unshared CLONE_FS. Raises OSError."""
-    if _libc().setns(descriptor, 0):
-        number = ctypes.get_errno()
-        raise OSError(number, os.strerror(number), "setns")
+    checked(libc.setns(descriptor, 0), "setns")
 
 
 def is_in_user_namespace() -> bool:
@@ -121,8 +115,3 @@ def is_netns(path: str) -> bool:
         return os.stat(path).st_dev == os.stat(own()).st_dev
     except OSError:
         return False
-
-
-@cache
-def _libc() -> ctypes.CDLL:
-    return ctypes.CDLL(None, use_errno=True)

@@ -13,8 +13,10 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from moorings_core.base.descriptors import closing_descriptor, opened
+from moorings_core.kernel.libc import checked, libc
+
 from .beneath import detached_mount
-from .filesystems import opened
 
 PERF_EVENT_OPEN = {"x86_64": 298, "aarch64": 241, "riscv64": 241}
 TRACEPOINT = 2
@@ -33,7 +35,6 @@ TAIL = 1032
 RAW = 12
 
 _HEADER = struct.Struct("=I2xH")
-_libc = ctypes.CDLL(None, use_errno=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,11 +48,8 @@ class Tracepoint:
 
 def find(name: str) -> Tracepoint:
     """Return a tracepoint by SYSTEM/EVENT. Raises OSError."""
-    root = detached_mount("tracefs")
-    try:
+    with closing_descriptor(detached_mount("tracefs")) as root:
         text = Path(f"/proc/self/fd/{root}/events/{name}/format").read_text()
-    finally:
-        os.close(root)
     offsets = {field: int(offset) for field, offset in re.findall(r"(\w+);\s+offset:(\d+);", text)}
     return Tracepoint(int(re.findall(r"^ID: (\d+)", text, re.MULTILINE)[0]), offsets, text)
 
@@ -70,13 +68,9 @@ def event(tracepoint: Tracepoint, processor: int, *, samples: bool, cgroup: int 
     fields = struct.pack("=IIQQQQQ", TRACEPOINT, 128, tracepoint.id, samples, SAMPLE_RAW * samples, 0, DISABLED)
     flags = ctypes.c_ulong(FD_CLOEXEC | (PID_CGROUP if cgroup >= 0 else 0))
     scope = 0 if processor == THIS_THREAD else cgroup
-    descriptor = _libc.syscall(PERF_EVENT_OPEN[platform.machine()], ctypes.create_string_buffer(fields, 128), scope, processor, -1, flags)
-    if descriptor < 0:
-        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), "perf_event_open")
-    try:
+    descriptor = libc.syscall(PERF_EVENT_OPEN[platform.machine()], ctypes.create_string_buffer(fields, 128), scope, processor, -1, flags)
+    with closing_descriptor(checked(descriptor, "perf_event_open")):
         yield descriptor
-    finally:
-        os.close(descriptor)
 
 
 def enable(descriptor: int, condition: str) -> None:

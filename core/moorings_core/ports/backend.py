@@ -87,6 +87,10 @@ class Unsupported(MooringsError):
 def require_base(made: T, base: type) -> T:
     """Return what a backend has made.
 
+    Args:
+        made: The object that the backend's factory returned.
+        base: The base class of the backend's port.
+
     Raises:
         MooringsError: It does not derive from the base class of its port, and so lacks the defaults of optional methods.
     """

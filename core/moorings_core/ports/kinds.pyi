@@ -1464,14 +1464,10 @@ class IPAddressPoolStatusConditionsItem(TypedDict, total=False):
 class IPAddressSpec(TypedDict, total=False):
     parentRef: ParentReference
 
-IPBlock = TypedDict(
-    "IPBlock",
-    {
-        "cidr": str,
-        "except": list[str],
-    },
-    total=False,
-)
+IPBlock = TypedDict("IPBlock", {
+    "cidr": str,
+    "except": list[str],
+}, total=False)
 
 class ISCSIPersistentVolumeSource(TypedDict, total=False):
     chapAuthDiscovery: bool
@@ -1571,56 +1567,52 @@ class IngressTLS(TypedDict, total=False):
 class JSONPatch(TypedDict, total=False):
     expression: str
 
-JSONSchemaProps = TypedDict(
-    "JSONSchemaProps",
-    {
-        "$ref": str,
-        "$schema": str,
-        "additionalItems": Any,
-        "additionalProperties": Any,
-        "allOf": list[JSONSchemaProps],
-        "anyOf": list[JSONSchemaProps],
-        "default": Any,
-        "definitions": dict[str, JSONSchemaProps],
-        "dependencies": dict[str, Any],
-        "description": str,
-        "enum": list[Any],
-        "example": Any,
-        "exclusiveMaximum": bool,
-        "exclusiveMinimum": bool,
-        "externalDocs": ExternalDocumentation,
-        "format": str,
-        "id": str,
-        "items": Any,
-        "maxItems": int,
-        "maxLength": int,
-        "maxProperties": int,
-        "maximum": float,
-        "minItems": int,
-        "minLength": int,
-        "minProperties": int,
-        "minimum": float,
-        "multipleOf": float,
-        "not": JSONSchemaProps,
-        "nullable": bool,
-        "oneOf": list[JSONSchemaProps],
-        "pattern": str,
-        "patternProperties": dict[str, JSONSchemaProps],
-        "properties": dict[str, JSONSchemaProps],
-        "required": list[str],
-        "title": str,
-        "type": str,
-        "uniqueItems": bool,
-        "x-kubernetes-embedded-resource": bool,
-        "x-kubernetes-int-or-string": bool,
-        "x-kubernetes-list-map-keys": list[str],
-        "x-kubernetes-list-type": str,
-        "x-kubernetes-map-type": str,
-        "x-kubernetes-preserve-unknown-fields": bool,
-        "x-kubernetes-validations": list[ValidationRule],
-    },
-    total=False,
-)
+JSONSchemaProps = TypedDict("JSONSchemaProps", {
+    "$ref": str,
+    "$schema": str,
+    "additionalItems": Any,
+    "additionalProperties": Any,
+    "allOf": list[JSONSchemaProps],
+    "anyOf": list[JSONSchemaProps],
+    "default": Any,
+    "definitions": dict[str, JSONSchemaProps],
+    "dependencies": dict[str, Any],
+    "description": str,
+    "enum": list[Any],
+    "example": Any,
+    "exclusiveMaximum": bool,
+    "exclusiveMinimum": bool,
+    "externalDocs": ExternalDocumentation,
+    "format": str,
+    "id": str,
+    "items": Any,
+    "maxItems": int,
+    "maxLength": int,
+    "maxProperties": int,
+    "maximum": float,
+    "minItems": int,
+    "minLength": int,
+    "minProperties": int,
+    "minimum": float,
+    "multipleOf": float,
+    "not": JSONSchemaProps,
+    "nullable": bool,
+    "oneOf": list[JSONSchemaProps],
+    "pattern": str,
+    "patternProperties": dict[str, JSONSchemaProps],
+    "properties": dict[str, JSONSchemaProps],
+    "required": list[str],
+    "title": str,
+    "type": str,
+    "uniqueItems": bool,
+    "x-kubernetes-embedded-resource": bool,
+    "x-kubernetes-int-or-string": bool,
+    "x-kubernetes-list-map-keys": list[str],
+    "x-kubernetes-list-type": str,
+    "x-kubernetes-map-type": str,
+    "x-kubernetes-preserve-unknown-fields": bool,
+    "x-kubernetes-validations": list[ValidationRule],
+}, total=False)
 
 class Job(TypedDict, total=False):
     apiVersion: str
@@ -1756,17 +1748,13 @@ class LinuxContainerUser(TypedDict, total=False):
     supplementalGroups: list[int]
     uid: int
 
-ListMeta = TypedDict(
-    "ListMeta",
-    {
-        "continue": str,
-        "remainingItemCount": int,
-        "resourceVersion": str,
-        "selfLink": str,
-        "shardInfo": ShardInfo,
-    },
-    total=False,
-)
+ListMeta = TypedDict("ListMeta", {
+    "continue": str,
+    "remainingItemCount": int,
+    "resourceVersion": str,
+    "selfLink": str,
+    "shardInfo": ShardInfo,
+}, total=False)
 
 class LoadBalancerIngress(TypedDict, total=False):
     hostname: str
@@ -1946,14 +1934,10 @@ class NetworkPolicyEgressRule(TypedDict, total=False):
     ports: list[NetworkPolicyPort]
     to: list[NetworkPolicyPeer]
 
-NetworkPolicyIngressRule = TypedDict(
-    "NetworkPolicyIngressRule",
-    {
-        "from": list[NetworkPolicyPeer],
-        "ports": list[NetworkPolicyPort],
-    },
-    total=False,
-)
+NetworkPolicyIngressRule = TypedDict("NetworkPolicyIngressRule", {
+    "from": list[NetworkPolicyPeer],
+    "ports": list[NetworkPolicyPort],
+}, total=False)
 
 class NetworkPolicyPeer(TypedDict, total=False):
     ipBlock: IPBlock

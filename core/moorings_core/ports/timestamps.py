@@ -45,7 +45,12 @@ def parse(text: object) -> datetime | None:
 
 
 def since(text: object, end: datetime) -> float:
-    """Return the seconds from a written time until another time; 0 when it is absent or ahead."""
+    """Return the seconds from a written time until another time; 0 when it is absent or ahead.
+
+    Args:
+        text: A time from an object, or None.
+        end: The later time.
+    """
     when = parse(text)
     return max((end - when).total_seconds(), 0.0) if when else 0.0
 

@@ -4,6 +4,7 @@ from collections.abc import Collection, Iterable, Mapping
 from enum import StrEnum
 from typing import Any, TypedDict, cast
 
+from moorings_core.base.values.merge_patch import merge_patch
 from moorings_core.config.parameters import SHARED
 from moorings_core.config.storage_choice import OF_CLASS
 from moorings_core.ports import objects
@@ -153,15 +154,4 @@ def target_of(spec: Spec, source: Choice) -> Choice:
     parameters = base.parameters if backend == source.backend or spec["port"] in (*SHARED, "services") else {}
     if spec["port"] == "storage" and backend != source.backend:
         parameters = {name: value for name, value in base.parameters.items() if name in OF_CLASS}  # Retain must not turn into Delete
-    return Choice(backend, _merged(parameters, spec.get("parameters", {})), _merged(base.settings, spec.get("settings", {})))
-
-
-def _merged(base: object, patch: Mapping[str, Any]) -> Object:
-    """Apply a JSON merge patch (RFC 7386)."""
-    result = dict(base) if isinstance(base, Mapping) else {}
-    for name, value in patch.items():
-        if value is None:
-            result.pop(name, None)
-        else:
-            result[name] = _merged(result.get(name), value) if isinstance(value, Mapping) else value
-    return result
+    return Choice(backend, merge_patch(parameters, spec.get("parameters", {})), merge_patch(base.settings, spec.get("settings", {})))

@@ -17,6 +17,7 @@ from typing import Any, Self, TypeVar
 from moorings_core.base.backoff import Backoff
 from moorings_core.base.log import get_logger
 from moorings_core.base.supervise import until
+from moorings_core.base.tasks import cancel_all
 from moorings_core.client.cluster_file_informer import cluster_file_informer
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.resources import NODES
@@ -81,9 +82,7 @@ class SwapFollower:
 
     async def __aexit__(self, *_: object) -> None:
         tasks = [task for task in (self._following, self._reporting) if task]
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
+        await cancel_all(tasks)
 
     @property
     def config_map(self) -> Object | None:

@@ -1,17 +1,17 @@
 """Which nodes have done a stage, kept as Nodes change: a change costs the same in a cluster of any size. Pure."""
 
 from collections import defaultdict
-from collections.abc import Callable, Collection
+from collections.abc import Callable
 from heapq import nsmallest
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
+from moorings_core.base.name_lists import some
 from moorings_core.ports.objects import Object, condition_status, name_of
 
 from .directives import Directive, Report, Stage, report_of
 
 MAX_NODE_STATES = 100
 """Nodes that a status lists; those that hold up the swap come first"""
-MAX_NAMED = 5
 ABSENT = "not Ready"
 
 
@@ -75,9 +75,3 @@ class NodeBarrier:
 
 def _is_unreachable(node: Object) -> bool:
     return condition_status(node, "Ready") == "Unknown"
-
-
-def some(names: Collection[str], separator: str = ", ") -> str:
-    """Return the first few names, and how many are left out."""
-    rest = len(names) - MAX_NAMED
-    return separator.join(nsmallest(MAX_NAMED, names)) + (f" and {rest} more" if rest > 0 else "")

@@ -10,6 +10,7 @@ from typing import NamedTuple
 from moorings_core.base.limits import MAX_SWAP_CHOICE_BYTES
 from moorings_core.base.log import get_logger
 from moorings_core.base.supervise import in_own_task, until
+from moorings_core.base.tasks import in_background
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
@@ -122,16 +123,12 @@ class SwapLeader:
         if self._record.phase.is_final:
             return
         nodes = Informer(self._client, NODES, labels=REAL_NODES)
-        following = asyncio.create_task(nodes.run())
-        try:
+        async with in_background(nodes.run()):
             await nodes.synced()
             run = SwapRun(self._record, await self._choice("source"), await self._choice("target"), nodes, self._timeout)
             self._steps = self._steps.between(run.source, run.target)
             while not self._record.phase.is_final:
                 await self._advance(run)
-        finally:
-            following.cancel()
-            await asyncio.gather(following, return_exceptions=True)
 
     async def _begin(self) -> None:
         """Fix source and target. That happens only now, so that a queued swap builds on those before it."""

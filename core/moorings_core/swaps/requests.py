@@ -7,6 +7,7 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from moorings_core.base.command_errors import SwapTimeout
+from moorings_core.base.tasks import in_background
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import BACKEND_SWAPS
 from moorings_core.ports.client import Client
@@ -68,10 +69,9 @@ async def watch_swap(
     versions: asyncio.Queue[Object] = asyncio.Queue()
     informer = Informer(client, BACKEND_SWAPS, fields=f"metadata.name={name}", probe=True)
     informer.on_change(lambda old, new: versions.put_nowait(new) if new else None)
-    following = asyncio.create_task(informer.run())
     uid = uid_of(swap)
     heard = time.monotonic()
-    try:
+    async with in_background(informer.run()):
         while not phase_of(swap).is_final and not until(status_of(swap)):
             with suppress(TimeoutError):
                 async with asyncio.timeout(1):
@@ -85,9 +85,6 @@ async def watch_swap(
             elif time.monotonic() - heard > SILENCE_SECONDS:
                 cause = informer.problem or "no server runs the controllers"
                 raise SwapTimeout(f"the result of the swap is unknown: {cause}. Next: kubectl get backendswap {name}")
-    finally:
-        following.cancel()
-        await asyncio.gather(following, return_exceptions=True)
     return _successful(swap)
 
 

@@ -10,6 +10,7 @@ from contextlib import suppress
 from typing import Any
 
 from moorings_core.base.limits import MAX_LOSS_OBJECTS
+from moorings_core.base.name_lists import some
 from moorings_core.client.informer import Informer
 from moorings_core.config import load_text
 from moorings_core.kubernetes.api.config_passwords import write_passwords
@@ -22,7 +23,7 @@ from . import stored_file
 from .backend_swap import Options, SwapFailed, section_of, waivers_of
 from .choice import Choice
 from .directives import Directive, Report, Stage, annotation, encode
-from .node_barrier import NodeBarrier, some
+from .node_barrier import NodeBarrier
 from .record import SwapRecord, time_in
 
 MAX_NOTES = 200

@@ -5,6 +5,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 
+from moorings_core.base.name_lists import some
 from moorings_core.config import load_text
 from moorings_core.ports.client import Client
 from moorings_core.ports.losses import Loss
@@ -13,7 +14,7 @@ from moorings_core.ports.objects import name_of
 from .backend_swap import Phase, Spec, Status, section_of, status_of, target_of
 from .choice import Choice, config_of
 from .directives import Stage
-from .node_barrier import ABSENT, some
+from .node_barrier import ABSENT
 from .requests import create_swap, watch_swap
 from .stored_file import read_file
 

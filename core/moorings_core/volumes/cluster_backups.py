@@ -9,11 +9,11 @@ from datetime import UTC, datetime
 
 from moorings_core.base import release
 from moorings_core.client.editing import only_for, retry_on_conflict
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.kubernetes.controllers.cron_schedule import Schedule
 from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object
 
 NAME = "moorings-backups"
@@ -86,7 +86,4 @@ async def edit_record(client: Client, edit: Callable[[BackupRecord], BackupRecor
 
 
 async def _config_map(client: Client) -> Object:
-    try:
-        return await client.get(CONFIG_MAPS, NAME, NAMESPACE)
-    except NotFound:
-        return {}
+    return await find(client, CONFIG_MAPS, NAME, NAMESPACE) or {}

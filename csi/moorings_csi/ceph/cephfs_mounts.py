@@ -15,6 +15,7 @@ from pathlib import Path
 from urllib.parse import quote
 
 from moorings_core.base import programs
+from moorings_core.base.descriptors import opened
 from moorings_core.kernel import filesystems, mounts, remote_mounts
 from moorings_csi.errors import FailedPrecondition, NoSuchVolume, PoolFull, Unavailable
 
@@ -63,7 +64,7 @@ class Filesystem:
         try:
             self.mount(ceph, "", place)
             yield place
-            with filesystems.opened(place) as descriptor:
+            with opened(place) as descriptor:
                 os.fsync(descriptor)  # the MDS answers before its journal is written
             filesystems.sync(place)
         except OSError as error:

@@ -11,6 +11,7 @@ import struct
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from moorings_core.base.descriptors import opened
 from moorings_core.base.log import get_logger
 from moorings_core.kernel import block_devices, filesystems, mounts
 from moorings_csi import direct_io, health, mkfs, target_path
@@ -43,7 +44,7 @@ def recognize(head: bytes) -> str:
 
 def prepare(device: Path, fs_type: str, volume: str) -> str:
     """Make a file system on an empty disk; return the type of the one that is there. Raises FailedPrecondition for other data."""
-    with filesystems.opened(device) as descriptor:
+    with opened(device) as descriptor:
         head, samples = os.pread(descriptor, HEAD, 0), dict(_samples(device, descriptor))
     marked = [offset for offset, content in samples.items() if content == MARK]
     found = recognize(head)
@@ -57,7 +58,7 @@ def prepare(device: Path, fs_type: str, volume: str) -> str:
         failpoint("format.recorded")
         mkfs.make(fs_type, device)
         failpoint("format.made")
-        with filesystems.opened(device) as descriptor:
+        with opened(device) as descriptor:
             marked = [offset for offset, content in _samples(device, descriptor) if content == MARK]
     if marked and not block_devices.is_read_only(device):
         _write(device, dict.fromkeys(marked, bytes(BLOCK)))
@@ -101,7 +102,7 @@ def grow(path: Path, device: Path) -> None:
 
 def _ext4_size(device: Path) -> int:
     """Return the bytes of an ext4 by its superblock."""
-    with filesystems.opened(device) as descriptor:
+    with opened(device) as descriptor:
         head = os.pread(descriptor, BLOCK, 0)
     low, high = (struct.unpack_from("<I", head, offset)[0] for offset in (EXT4_BLOCKS, EXT4_BLOCKS_HIGH))
     return int((low | high << 32) * (1024 << struct.unpack_from("<I", head, EXT4_BLOCK_SIZE)[0]))
@@ -114,7 +115,7 @@ def _samples(device: Path, descriptor: int) -> Iterator[tuple[int, bytes]]:
 
 
 def _write(device: Path, blocks: dict[int, bytes]) -> None:
-    with filesystems.opened(device, os.O_RDWR) as descriptor:
+    with opened(device, os.O_RDWR) as descriptor:
         for offset, content in blocks.items():
             os.pwrite(descriptor, content, offset)
         os.fsync(descriptor)

@@ -11,6 +11,7 @@ from typing import Any
 from moorings_core.base.log import get_logger
 from moorings_core.base.protos.services import NODE
 from moorings_core.base.supervise import until
+from moorings_core.base.tasks import cancel_all
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CSI_DRIVERS
 from moorings_core.config import backends
@@ -98,6 +99,4 @@ class NodeHalf:
                 done, _ = await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
                 return changing in done
             finally:
-                for task in waits:
-                    task.cancel()
-                await asyncio.gather(*waits, return_exceptions=True)
+                await cancel_all(waits)

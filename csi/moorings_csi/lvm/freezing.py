@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
+from moorings_core.base.descriptors import opened
 from moorings_core.base.log import get_logger
 from moorings_core.kernel import device_mapper, filesystems, mounts
 from moorings_csi import luks
@@ -25,7 +26,7 @@ def frozen(group: VolumeGroup, record: Record, name: str) -> Iterator[None]:
     device = luks.find(record.data) if record.encryption else device_mapper.find(group.mapping(name))
     with ExitStack() as stack:
         if device is not None and record.block:
-            with filesystems.opened(device) as descriptor:
+            with opened(device) as descriptor:
                 os.fsync(descriptor)
         elif mount_point := _mount_point(device):
             filesystems.sync(mount_point)  # writers would be held for as long as that takes

@@ -7,8 +7,9 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from moorings_core.base import programs
+from moorings_core.base.descriptors import opened
 from moorings_core.base.log import get_logger
-from moorings_core.kernel import block_devices, filesystems
+from moorings_core.kernel import block_devices
 from moorings_csi import direct_io
 from moorings_csi.errors import FailedPrecondition, StorageError
 from moorings_csi.failpoints import failpoint
@@ -94,7 +95,7 @@ def _is_same_device(name: str, device: Path) -> bool:
 
 def _require_blank(device: Path) -> None:
     try:
-        with filesystems.opened(device, os.O_RDONLY | os.O_EXCL):
+        with opened(device, os.O_RDONLY | os.O_EXCL):
             content = _signatures(device) or _other_data(device)
     except OSError as error:
         if error.errno == errno.EBUSY:

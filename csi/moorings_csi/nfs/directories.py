@@ -14,6 +14,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Any, TypedDict
 
+from moorings_core.base.descriptors import closing_descriptor
+
 from .tree_removal import remove_tree
 
 RECORD = "volume.json"
@@ -125,10 +127,8 @@ def _opened(parent: int, name: str) -> Iterator[int]:
         descriptor = os.open(name, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=parent)
     except NotADirectoryError:
         raise NotOurs(f"{name} is a symbolic link or a file, not a directory") from None
-    try:
+    with closing_descriptor(descriptor):
         yield descriptor
-    finally:
-        os.close(descriptor)
 
 
 def _recorded_size(directory: int, name: str) -> int | None:

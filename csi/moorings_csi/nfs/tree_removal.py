@@ -13,6 +13,8 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TypeVar
 
+from moorings_core.base.descriptors import opened
+
 T = TypeVar("T")
 _REFERENCE = os.O_PATH | os.O_DIRECTORY | os.O_NOFOLLOW
 
@@ -57,17 +59,13 @@ def _enter(directory: int, name: str) -> int:
 def _remove_files(directory: int) -> list[str]:
     """Remove all entries but directories, and return the names of those."""
     subdirectories = []
-    readable = os.open(".", os.O_RDONLY | os.O_DIRECTORY, dir_fd=directory)
-    try:
-        with os.scandir(readable) as entries:
-            for entry in entries:
-                if entry.is_dir(follow_symlinks=False):
-                    subdirectories.append(entry.name)
-                    continue
-                with suppress(FileNotFoundError):
-                    os.unlink(entry.name, dir_fd=directory)
-    finally:
-        os.close(readable)
+    with opened(".", os.O_RDONLY | os.O_DIRECTORY, dir_fd=directory) as readable, os.scandir(readable) as entries:
+        for entry in entries:
+            if entry.is_dir(follow_symlinks=False):
+                subdirectories.append(entry.name)
+                continue
+            with suppress(FileNotFoundError):
+                os.unlink(entry.name, dir_fd=directory)
     return subdirectories
 
 

@@ -1,10 +1,10 @@
 """What a plan names for the gateway: certificates that other parameters lose, and routes that need certain nodes. Only reads."""
 
+from moorings_core.client.lookup import find
 from moorings_core.client.paging import all_of
 from moorings_core.client.resources import INGRESS_CLASSES, INGRESSES, SECRETS
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.ports.errors import NotFound
 from moorings_core.ports.gateway import CONTROLLER, Parameters, selects
 from moorings_core.ports.losses import Forecast, Loss, LossKind, NodeNeed, ObjectName
 from moorings_core.ports.objects import Object, annotation_of, annotations_of, labels_of, name_of, namespace_of, spec_of
@@ -61,9 +61,8 @@ async def _loses_issuer(client: Client, ingress: Object, parameters: Parameters)
     if is_issued_with(parameters, ingress | {"kind": "Ingress"}, Annotations(ingress, OF_INGRESS)):
         return False
     for name in filter(None, _secret_names(ingress)):
-        try:
-            secret = await client.get(SECRETS, name, namespace_of(ingress))
-        except NotFound:
+        secret = await find(client, SECRETS, name, namespace_of(ingress))
+        if secret is None:
             continue
         if OWNER in annotations_of(secret):
             return True

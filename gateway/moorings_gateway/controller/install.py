@@ -6,9 +6,10 @@ version are replaced, when the experimental channel is chosen: the way back woul
 
 import asyncio
 
+from moorings_core.client.lookup import get_or_create
 from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import AlreadyExists, NotFound
+from moorings_core.ports.errors import NotFound
 from moorings_core.ports.gateway import CLASS, CONTROLLER, NAMESPACE
 from moorings_core.ports.objects import Object, Resource, annotations_of, name_of
 from moorings_gateway.crds.definitions import channel_of, definitions
@@ -48,13 +49,7 @@ async def _replace_standard(client: Client, wanted: Object) -> None:
 
 
 async def _ensure(client: Client, resource: Resource, obj: Object) -> None:
-    try:
-        await client.get(resource, name_of(obj))
-    except NotFound:
-        try:
-            await client.create(resource, {"apiVersion": resource.api_version, "kind": resource.kind, **obj})
-        except AlreadyExists:
-            pass
+    await get_or_create(client, resource, {"apiVersion": resource.api_version, "kind": resource.kind, **obj})
 
 
 async def _served(client: Client, resource: Resource) -> None:

@@ -6,9 +6,10 @@ from contextlib import suppress
 
 from moorings_core.base import atomic_files
 from moorings_core.client.http import HttpClient
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, SERVICES
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import ApiError, NotFound
+from moorings_core.ports.errors import ApiError
 from moorings_core.ports.gateway import INGRESS_SERVICE, LOCAL_CA, NAMESPACE
 from moorings_labs.egress import http_proxy
 from moorings_labs.layout import Layout
@@ -54,9 +55,8 @@ async def _address(client: Client) -> str:
 
 
 async def _trust(client: Client, layout: Layout) -> str:
-    try:
-        found = await client.get(CONFIG_MAPS, LOCAL_CA, NAMESPACE)
-    except NotFound:
+    found = await find(client, CONFIG_MAPS, LOCAL_CA, NAMESPACE)
+    if found is None:
         return ""
     atomic_files.write(file := layout.kubeconfig.with_name(CA_FILE), found["data"]["ca.crt"].encode(), 0o644)
     return f"--cacert {file} "

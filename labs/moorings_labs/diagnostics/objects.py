@@ -71,7 +71,7 @@ async def _from_api(lab: Lab, problems: list[str]) -> Collections:
         await discover("/api")  # raises if the whole server has gone, and not just an aggregated API or a webhook
         problems.append(f"{what}: {str(error) or 'timeout'}")
 
-    try:
+    async with client:
         groups = [group for group in (await discover("/apis"))["groups"] if group["name"] not in SKIPPED_GROUPS]
         resources: dict[str, Resource] = {}
         versions = [(group["name"], entry["version"]) for group in groups for entry in group["versions"]]
@@ -89,8 +89,6 @@ async def _from_api(lab: Lab, problems: list[str]) -> Collections:
                 collections[name] = [kind | obj async for obj in pages_of(client, resource)]
             except (MooringsError, OSError) as error:
                 await report(name, error)
-    finally:
-        await client.close()
     return collections
 
 

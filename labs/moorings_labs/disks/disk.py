@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from moorings_core.base.descriptors import opened
 from moorings_core.kernel import filesystems, loop_devices
 from moorings_core.ports.errors import MooringsError
 from moorings_labs.layout import Layout
@@ -67,7 +68,7 @@ class Disk:
     @contextmanager
     def opened(self) -> Iterator[int]:
         """Yield a descriptor of the disk's root. Raises DiskError if the node's directory is on any other file system."""
-        with filesystems.opened(self.mount_point, os.O_RDONLY | os.O_DIRECTORY) as descriptor:
+        with opened(self.mount_point, os.O_RDONLY | os.O_DIRECTORY) as descriptor:
             if not self._is_device(os.fstat(descriptor).st_dev):
                 raise DiskError(f"{self.mount_point} is not on {self.image} and was left alone. Next: moorings up {self.layout.name}")
             yield descriptor

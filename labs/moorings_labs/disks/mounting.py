@@ -11,9 +11,10 @@ from contextlib import suppress
 
 from moorings_core.base import programs
 from moorings_core.base.atomic_files import sync_directory
+from moorings_core.base.descriptors import opened
 from moorings_core.base.file_lock import exclusive
 from moorings_core.base.polling import poll
-from moorings_core.kernel import filesystems, loop_devices, mounts
+from moorings_core.kernel import loop_devices, mounts
 from moorings_labs.host import volume_loops
 from moorings_labs.layout import Layout
 from moorings_labs.node import node_processes
@@ -78,7 +79,7 @@ def _make(disk: Disk, size: int) -> None:
     if result.returncode:
         raise DiskError(f"creating the disk of {disk.node} in {disk.directory} failed: {result.stderr.strip()}")
     shutil.rmtree(content)
-    with filesystems.opened(unfinished) as descriptor:
+    with opened(unfinished) as descriptor:
         os.fsync(descriptor)
     unfinished.rename(disk.image)
     sync_directory(disk.directory)

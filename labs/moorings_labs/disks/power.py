@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 
+from moorings_core.base.descriptors import opened
 from moorings_core.kernel import filesystems
 from moorings_labs.host import cgroups
 from moorings_labs.node import node_processes, written_files
@@ -62,7 +63,7 @@ def _open(stack: ExitStack, disk: Disk, first: int) -> _OpenDisk:
     root = stack.enter_context(disk.opened())
     stack.enter_context(volumes.held(disk))
     with suppress(FileNotFoundError, ProcessLookupError):  # it has just died
-        stack.enter_context(filesystems.opened(f"/proc/{first}/ns/mnt"))
+        stack.enter_context(opened(f"/proc/{first}/ns/mnt"))
     volume_roots = []
     for mount in volumes.mounted(disk):
         with suppress(OSError):  # unmounted meanwhile, or failed

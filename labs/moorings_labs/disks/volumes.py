@@ -6,7 +6,8 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
-from moorings_core.kernel import device_mapper, filesystems, loop_devices, mounts
+from moorings_core.base import descriptors
+from moorings_core.kernel import device_mapper, loop_devices, mounts
 from moorings_core.kernel.mounts import Mount
 from moorings_labs.node import node_processes
 
@@ -29,7 +30,7 @@ def held(disk: Disk) -> Iterator[list[str]]:
         open_paths = set()
         for path in devices(disk):
             with suppress(OSError):  # detached meanwhile
-                stack.enter_context(filesystems.opened(path))
+                stack.enter_context(descriptors.opened(path))
                 open_paths.add(path)
         yield [path for path in devices(disk) if path in open_paths]
 
@@ -56,17 +57,14 @@ def mounted(disk: Disk) -> list[Mount]:
 def opened(disk: Disk, mount: Mount) -> Iterator[int]:
     """Yield a descriptor of the root of one of `mounted`; the node can still unmount it. Raises OSError if it is gone or hidden."""
     tree = mounts.clone(node_processes.first_process(disk.layout, disk.node), mount)
-    try:
-        with filesystems.opened(f"/proc/self/fd/{tree}", os.O_RDONLY | os.O_DIRECTORY) as descriptor:
-            yield descriptor
-    finally:
-        os.close(tree)
+    with descriptors.closing_descriptor(tree), descriptors.opened(f"/proc/self/fd/{tree}", os.O_RDONLY | os.O_DIRECTORY) as descriptor:
+        yield descriptor
 
 
 def has_failed(disk: Disk, mount: Mount) -> bool:
     """Whether the file system of one of `mounted` has given up after an error, and needs to be mounted again."""
     try:
-        with opened(disk, mount) as root, filesystems.opened(f"/proc/self/fd/{root}", os.O_TMPFILE | os.O_WRONLY) as file:
+        with opened(disk, mount) as root, descriptors.opened(f"/proc/self/fd/{root}", os.O_TMPFILE | os.O_WRONLY) as file:
             os.fsync(file)
     except OSError as error:
         return error.errno == errno.EIO or (error.errno == errno.EROFS and not mount.read_only)

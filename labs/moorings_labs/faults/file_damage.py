@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from pathlib import PurePosixPath
 
+from moorings_core.base.descriptors import opened
 from moorings_core.base.terminal.plan_review import Preview
 from moorings_core.base.terminal.plans import Method, PlanStep
-from moorings_core.kernel import filesystems
 from moorings_core.ports.losses import Loss, LossKind, ObjectName
 from moorings_labs import journal
 from moorings_labs.lab import Lab
@@ -87,7 +87,7 @@ def _wound(lab: Lab, fault: FaultRecord, pod: Pod, files: ExitStack) -> Wound:
     for container in sandboxes.containers(lab.layout, pod.node, pod.uid):
         if options.container in ("", container.name):
             with suppress(FileNotFoundError, ProcessLookupError):  # it has just ended
-                root = files.enter_context(filesystems.opened(f"/proc/{container.pids[0]}/root"))
+                root = files.enter_context(opened(f"/proc/{container.pids[0]}/root"))
                 candidates += [(status.st_mtime_ns, names, root) for names, status in _matches(root, pattern.parts[1:])]
     if not candidates:
         raise FaultError(f"--file {options.file[:200]}: pod {pod.name} has no such file with any data; symbolic links are not followed")
@@ -100,7 +100,7 @@ def _wound(lab: Lab, fault: FaultRecord, pod: Pod, files: ExitStack) -> Wound:
     if not -size <= offset < size:
         raise FaultError(f"--offset {offset}: {path} of pod {pod.name} has {size:,} bytes")
     try:
-        file = files.enter_context(filesystems.opened(f"/proc/self/fd/{descriptor}", os.O_RDWR))
+        file = files.enter_context(opened(f"/proc/self/fd/{descriptor}", os.O_RDWR))
     except OSError as error:
         raise FaultError(f"{path} of pod {pod.name} can't be changed: {error.strerror}. Name a file in a writable volume") from None
     return Wound(pod.name, path, file, offset % size)
@@ -125,8 +125,5 @@ def _size(status: os.stat_result) -> int:
 @contextmanager
 def _opened(directory: int, name: str) -> Iterator[int]:
     """A link in a container would be followed from this machine's root."""
-    descriptor = os.open(name, os.O_PATH | os.O_NOFOLLOW, dir_fd=directory)
-    try:
+    with opened(name, os.O_PATH | os.O_NOFOLLOW, dir_fd=directory) as descriptor:
         yield descriptor
-    finally:
-        os.close(descriptor)

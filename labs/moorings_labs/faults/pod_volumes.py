@@ -6,6 +6,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path, PurePosixPath
 
+from moorings_core.base.descriptors import opened
 from moorings_core.kernel import filesystems, loop_devices, mounts
 from moorings_core.kernel.mounts import Mount
 from moorings_labs.disks import filling, throttle
@@ -174,7 +175,7 @@ def _io_group(lab: Lab, volume: Volume) -> Path | None:
 @contextmanager
 def _opened(pid: int, mount: Mount) -> Iterator[int]:
     """Yield the root of one of a process' mounts, and never that of another file system at its path."""
-    with filesystems.opened(f"/proc/{pid}/root{mount.path}", os.O_RDONLY | os.O_DIRECTORY) as root:
+    with opened(f"/proc/{pid}/root{mount.path}", os.O_RDONLY | os.O_DIRECTORY) as root:
         device = os.fstat(root).st_dev
         if f"{os.major(device)}:{os.minor(device)}" != mount.device:
             raise FileNotFoundError(f"{mount.path} is no longer mounted")

@@ -13,7 +13,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from moorings_core.kernel import filesystems
+from moorings_core.base.descriptors import opened
 
 MACHINE = "x86_64"
 JUMP = struct.Struct("<Bi")
@@ -177,7 +177,7 @@ def _place(pid: int) -> range:
 @contextmanager
 def _opened(pid: int) -> Iterator[tuple[int, int]]:
     """The descriptor comes first: after an execve(2) it reaches nothing, instead of the new program at an old address."""
-    with filesystems.opened(f"/proc/{pid}/mem", os.O_RDWR) as memory:
+    with opened(f"/proc/{pid}/mem", os.O_RDWR) as memory:
         yield memory, _place(pid).start
 
 

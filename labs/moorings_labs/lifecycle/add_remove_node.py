@@ -118,8 +118,7 @@ async def remove(
         need_server(lab)
         await asyncio.to_thread(running_release.require_supported, lab)
         removal.require_no_mounts([plan.root.resolve(), lab.layout.node_run(node)], [Disk(lab.layout, node)])
-        client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
-        try:
+        async with HttpClient.from_kubeconfig(lab.layout.kubeconfig) as client:
             staying = [other for other in lab.config.lab.nodes if other.name != node]
             planned = plan_removal(lab, node, await placement_with_needs(client, [node]), staying, waivers)
             if not review.accepts(Plan(f"lab {name}", [planned], client.credentials.server)):
@@ -138,8 +137,6 @@ async def remove(
                     await node_processes.power_off(lab.layout, node)  # first: an agent that starts registers the Node again
                     await node_removal.delete_node(client, node, timeout)
                     await leave(lab, node)
-        finally:
-            await client.close()
 
 
 async def _join(lab: Lab, node: str, timeout: float) -> None:

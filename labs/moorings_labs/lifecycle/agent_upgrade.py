@@ -60,11 +60,8 @@ async def require_no_worse(lab: Lab, upgraded: Sequence[str], others: Sequence[s
 @asynccontextmanager
 async def _client(lab: Lab, timeout: float) -> AsyncIterator[HttpClient]:
     await api_readiness.wait(lab, [], timeout)
-    client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
-    try:
+    async with HttpClient.from_kubeconfig(lab.layout.kubeconfig) as client:
         yield client
-    finally:
-        await client.close()
 
 
 async def _nodes(client: HttpClient, names: Sequence[str]) -> list[Object]:

@@ -48,8 +48,7 @@ async def _answer(lab: Lab, server: str, credentials: kubeconfig.Credentials) ->
     program = "etcd" if etcd_member.is_wanted(lab.config) else "server"  # a server may exit until its member has a quorum
     exits = node_files.ends(lab.layout, server, program)
     watched = Exits(lab, ())
-    client = HttpClient(credentials)
-    try:
+    async with HttpClient(credentials) as client:
         while True:
             try:
                 await client.list(NODES, limit=1)
@@ -60,5 +59,3 @@ async def _answer(lab: Lab, server: str, credentials: kubeconfig.Credentials) ->
                     last = node_files.last_words(lab.layout, server, program)
                     raise LabError(f"the {program} exits during start; its last lines:\n{last}") from None
                 await asyncio.sleep(POLL_SECONDS)
-    finally:
-        await client.close()

@@ -56,14 +56,11 @@ async def provide(lab: Lab, storage: Sequence[StorageConfig]) -> None:
         return
     with step("Ceph"):
         provided = await asyncio.to_thread(_set_up, lab, entries)
-        client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
-        try:
+        async with HttpClient.from_kubeconfig(lab.layout.kubeconfig) as client:
             for entry in entries:
                 secret = str(entry.parameters.get("secret") or parameters.SECRETS[entry.backend])
                 if "${" not in secret:
                     await _create_secret(client, secret, provided.secrets[entry.backend])
-        finally:
-            await client.close()
 
 
 def _set_up(lab: Lab, entries: Sequence[StorageConfig]) -> Provided:

@@ -75,11 +75,8 @@ async def of_pod_ranges(lab: Lab, nodes: Collection[str], timeout: float) -> Non
     """Wait until routers and running nodes have the pod ranges of some nodes, where those are announced to them. Raises LabError."""
     if not nodes or not is_peered(lab, lab.config.network.parameters):
         return
-    client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
-    try:
+    async with HttpClient.from_kubeconfig(lab.layout.kubeconfig) as client:
         page = await client.list(NODES, labels=REAL_NODES)
-    finally:
-        await client.close()
     owners = {cidr: name_of(node) for node in filter(is_ready, page.items) for cidr in node["spec"].get("podCIDRs") or ()}
     owners = {cidr: owner for cidr, owner in owners.items() if node_processes.pid_of(lab.layout, owner)}
     on_nodes = [

@@ -6,6 +6,7 @@ import time
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 
+from moorings_core.base.descriptors import closing_descriptor
 from moorings_core.base.file_lock import exclusive, try_exclusive
 from moorings_core.base.polling import poll
 from moorings_labs import layout as layouts
@@ -88,11 +89,9 @@ def faults_locked(name: str) -> Iterator[None]:
         directory = os.open(layouts.root() / name, os.O_RDONLY | os.O_CLOEXEC)
     except FileNotFoundError:
         raise no_such_lab(name) from None
-    try:
+    with closing_descriptor(directory):
         if not poll(lambda: try_exclusive(directory), FAULTS_WAIT_SECONDS, POLL_SECONDS):
             raise LabTimeout(f"another process has been changing the faults of lab {name} for {FAULTS_WAIT_SECONDS:g}s: see `lslocks`")
         if not os.access("state.json", os.F_OK, dir_fd=directory):
             raise no_such_lab(name)
         yield
-    finally:
-        os.close(directory)

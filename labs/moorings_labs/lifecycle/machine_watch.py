@@ -7,6 +7,7 @@ import asyncio
 from collections.abc import AsyncIterator, Awaitable
 from contextlib import asynccontextmanager
 
+from moorings_core.base.tasks import in_background
 from moorings_core.clusters.trials import rules
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_labs.access import reachability
@@ -38,10 +39,6 @@ async def unless_cut_off(wait: Awaitable[None], lab: Lab) -> None:
 @asynccontextmanager
 async def _in_background(wait: Awaitable[None]) -> AsyncIterator[asyncio.Future[None]]:
     """Run a wait beside a block. It is awaited at the block's end, or cancelled if the block raises."""
-    waiting = asyncio.ensure_future(wait)
-    try:
+    async with in_background(wait) as waiting:
         yield waiting
         await waiting
-    finally:
-        waiting.cancel()
-        await asyncio.gather(waiting, return_exceptions=True)

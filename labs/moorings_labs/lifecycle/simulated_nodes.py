@@ -47,13 +47,10 @@ async def wait_for_simulated(lab: Lab, timeout: float) -> None:
 
 async def remove_simulated(lab: Lab) -> None:
     """Delete the Nodes of a lab whose file has no simulated ones any more: its server runs no simulator that would. Raises ApiError."""
-    client = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
-    try:
+    async with HttpClient.from_kubeconfig(lab.layout.kubeconfig) as client:
         found = [node["metadata"] async for node in pages_of(client, NODES, labels=SIMULATED)]
         own = [Delete(NODES, "", each["name"]) for each in found if (each.get("annotations") or {}).get(OWNER) == lab.config.name]
         for start in range(0, len(own), PAGE):
             for result in await client.commit(own[start : start + PAGE]):
                 if isinstance(result, ApiError) and not isinstance(result, NotFound):
                     raise result
-    finally:
-        await client.close()

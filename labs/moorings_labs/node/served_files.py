@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
 
+from moorings_core.base.descriptors import closing_descriptor
 from moorings_core.kernel import loop_devices, mounts
 
 
@@ -29,8 +30,6 @@ async def released_after(pid: int, node_root: Path) -> AsyncIterator[None]:
 
 
 def _release(namespace: int, names: list[str]) -> None:
-    try:
+    with closing_descriptor(namespace):
         for name in names:
             loop_devices.detach_named(name)
-    finally:
-        os.close(namespace)

@@ -8,13 +8,13 @@ from itertools import islice
 from xml.etree.ElementTree import Element
 
 from moorings_core.base.component_helpers import pod_references
+from moorings_core.base.name_lists import some
 from moorings_core.client import resources
 from moorings_core.config import ConfigError, cluster_map
 from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.objects import Object, key_of, name_of, namespace_of
 from moorings_core.swaps.backend_swap import Phase, phase_of, status_of
 from moorings_core.swaps.choice import Section
-from moorings_core.swaps.node_barrier import some
 
 from . import drawing
 from .live_flows import FlowSummary

@@ -5,6 +5,7 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
+from moorings_core.base.tasks import cancel_all
 from moorings_core.client import resources
 from moorings_core.client.http import HttpClient
 from moorings_core.client.informer import Informer
@@ -75,9 +76,7 @@ class LiveObjects:
                     self._cause = ""
                 await asyncio.sleep(PROBE_SECONDS)
         finally:
-            for task in tasks:
-                task.cancel()
-            await asyncio.gather(*tasks, return_exceptions=True)
+            await cancel_all(tasks)
             await client.close()
 
 

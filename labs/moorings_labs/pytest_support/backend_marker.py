@@ -122,11 +122,8 @@ async def _swap(section: Section, choice: Choice, client: HttpClient) -> None:
 
 def _call(cluster: Cluster, operation: Callable[[HttpClient], Awaitable[T]]) -> T:
     async def with_client() -> T:
-        client = HttpClient.from_kubeconfig(cluster.kubeconfig)
-        try:
+        async with HttpClient.from_kubeconfig(cluster.kubeconfig) as client:
             return await operation(client)
-        finally:
-            await client.close()
 
     with ThreadPoolExecutor(1) as pool:  # this thread's event loop belongs to the user's tests
         return pool.submit(asyncio.run, with_client()).result()

@@ -3,10 +3,11 @@
 import json
 import os
 import socket
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
+
+from moorings_core.base.descriptors import short_path
 
 SOCKET = ".rootless"
 """In the directory of labs. It stays as long as there are labs, also across a reboot, and so marks them as rootless"""
@@ -16,23 +17,13 @@ ANSWER_SECONDS = 120.0
 Message = dict[str, Any]
 
 
-@contextmanager
-def _address(labs: Path) -> Iterator[str]:
-    """The real path may be longer than the 107 bytes of an address."""
-    directory = os.open(labs, os.O_PATH)
-    try:
-        yield f"/proc/self/fd/{directory}/{SOCKET}"
-    finally:
-        os.close(directory)
-
-
 def listen(labs: Path) -> socket.socket:
     """Replace the socket with one to which only this user can connect. Raises OSError."""
     listener = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
     (labs / SOCKET).unlink(missing_ok=True)
-    with _address(labs) as address:
-        listener.bind(address)
-        os.chmod(address, 0o600)
+    with short_path(labs) as directory:
+        listener.bind(str(directory / SOCKET))
+        os.chmod(directory / SOCKET, 0o600)
     listener.listen()
     return listener
 
@@ -42,8 +33,8 @@ def connect(labs: Path) -> socket.socket | None:
     with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as connection:
         connection.settimeout(ANSWER_SECONDS)
         try:
-            with _address(labs) as address:
-                connection.connect(address)
+            with short_path(labs) as directory:
+                connection.connect(str(directory / SOCKET))
         except (FileNotFoundError, ConnectionRefusedError):
             return None
         return connection.dup()

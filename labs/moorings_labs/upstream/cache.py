@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from moorings_core.base import file_lock, programs
+from moorings_core.base.descriptors import opened
 from moorings_core.kernel import cgroup_tree
 from moorings_core.ports.cluster import LabKubernetes
 
@@ -138,11 +139,8 @@ def _other(name: str, directory: Path, source: str) -> str:
 
 def _complete(path: Path) -> None:
     path.chmod(0o755)
-    descriptor = os.open(path, os.O_RDONLY)
-    try:
+    with opened(path) as descriptor:
         os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
 
 
 @contextmanager

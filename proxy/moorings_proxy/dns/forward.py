@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 from moorings_core.base.bounded_cache import BoundedCache
 from moorings_core.base.log import get_logger
+from moorings_core.base.tasks import cancel_all
 from moorings_core.config.resolv_conf import Upstream
 
 from . import upstream_answers, wire
@@ -172,9 +173,7 @@ class _Attempts:
                     if answer := await self._ask_all():
                         return answer
         finally:
-            for task in self._open:
-                task.cancel()
-            await asyncio.gather(*self._open, return_exceptions=True)
+            await cancel_all(self._open)
         if self._refusals:
             return self._refusals.popitem()[1]
         raise self._error
@@ -268,20 +267,16 @@ async def _ask_udp(upstream: Upstream, query: Query, edns: bool) -> UpstreamAnsw
     loop, id_ = asyncio.get_running_loop(), secrets.randbelow(65536)
     done: asyncio.Future[UpstreamAnswer] = loop.create_future()
     transport, _ = await loop.create_datagram_endpoint(lambda: _Exchange(query, id_, done), remote_addr=upstream)
-    try:
+    with contextlib.closing(transport):
         transport.sendto(wire.pack_query(query, id_, edns=edns))
         return await done
-    finally:
-        transport.close()
 
 
 async def _ask_tcp(upstream: Upstream, query: Query, edns: bool) -> UpstreamAnswer:
     reader, writer = await asyncio.open_connection(*upstream)
-    try:
+    with contextlib.closing(writer):
         id_ = secrets.randbelow(65536)
         message = wire.pack_query(query, id_, edns=edns)
         writer.write(struct.pack(">H", len(message)) + message)
         length = struct.unpack(">H", await reader.readexactly(2))[0]
         return _check(await reader.readexactly(length), query, id_)
-    finally:
-        writer.close()

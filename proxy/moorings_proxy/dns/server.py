@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from moorings_core.base import dns_answers
 from moorings_core.base.limits import MAX_DNS_TCP_CONNECTIONS, MAX_DNS_TCP_CONNECTIONS_PER_CLIENT, MAX_DNS_WAITING_QUERIES
 from moorings_core.base.log import get_logger
+from moorings_core.base.tasks import cancel_all
 from moorings_core.client.flows.dns_observers import observers
 
 from . import admission, socket_activation, wire
@@ -154,9 +155,7 @@ class Server:
         for server in self._servers:
             server.close()
         tasks = [*self._tasks, *self._streams]
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
+        await cancel_all(tasks)
 
     async def _connection(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         task, client = asyncio.current_task(), str((writer.get_extra_info("peername") or [""])[0])

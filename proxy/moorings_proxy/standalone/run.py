@@ -69,7 +69,7 @@ async def _serve(options: Options) -> None:
     dns = await asyncio.to_thread(StandaloneDns, options.dns_config) if options.dns_config else None
     client = connect(options.kubeconfig, "moorings-proxy")
     metrics = Metrics()
-    try:
+    async with client:
         context = await _context(client, options)
         nodes = Informer(client, NODES, fields=f"metadata.name={options.node}")
         async with contextlib.AsyncExitStack() as servers, asyncio.TaskGroup() as tasks:
@@ -79,8 +79,6 @@ async def _serve(options: Options) -> None:
             if dns:
                 tasks.create_task(dns.run(context))
             tasks.create_task(_follower(options, context, metrics).run())
-    finally:
-        await client.close()
 
 
 async def remove(options: Options, *, dry_run: bool = False) -> list[str]:

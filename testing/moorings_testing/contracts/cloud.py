@@ -12,9 +12,10 @@ from typing import Any, ClassVar
 import pytest
 import pytest_asyncio
 
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import SERVICES
 from moorings_core.ports.cluster import CloudConfig, ClusterConfig
-from moorings_core.ports.errors import MooringsError, NotFound
+from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object
 from moorings_testing.api import InMemoryApi, in_memory_api
@@ -189,11 +190,7 @@ async def _addresses(cluster: InMemoryApi, name: str) -> list[str]:
 
 async def _gone(cluster: InMemoryApi, name: str) -> None:
     async def is_gone() -> bool:
-        try:
-            await cluster.client.get(SERVICES, name, "default")
-        except NotFound:
-            return True
-        return False
+        return await find(cluster.client, SERVICES, name, "default") is None
 
     await until(is_gone, f"the Service {name} is gone")
 

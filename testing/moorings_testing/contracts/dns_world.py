@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import closing
 from typing import Any, ClassVar
 
 import pytest
@@ -56,12 +57,8 @@ class DnsWorld(Contract):
     @pytest.fixture
     def idle(self, world: Lab, config: ClusterConfig, parameters: dict[str, Any]) -> Iterator[Cluster]:
         """Return a cluster whose server is not made yet."""
-        with world.event_loop("node") as loop:
-            made = Cluster(world, loop, config, self.backend, parameters)
-            try:
-                yield made
-            finally:
-                made.close()
+        with world.event_loop("node") as loop, closing(Cluster(world, loop, config, self.backend, parameters)) as made:
+            yield made
 
     @pytest.fixture
     def cluster(self, idle: Cluster) -> Cluster:

@@ -9,7 +9,7 @@ import select
 import subprocess
 from base64 import b64encode
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import replace
 from typing import IO, Any, ClassVar
 
@@ -75,13 +75,10 @@ class TransportContract(Contract):
     def net(self) -> Iterator[Net]:
         """Return a namespace "node" with the link eth0 to other nodes."""
         needs_root("it makes network namespaces")
-        net = Net()
-        try:
+        with closing(Net()) as net:
             net.add("node")
             net.ip("node", "link add eth0 type bridge", "address add 10.77.0.1/24 dev eth0", "link set eth0 up")
             yield net
-        finally:
-            net.close()
 
     @pytest.fixture
     def driver(self, net: Net, parameters: dict[str, Any]) -> Driver:

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from moorings_core.base import programs
-from moorings_core.kernel import block_devices, ext4, filesystems, loop_devices, mounts
+from moorings_core.kernel import block_devices, ext4, loop_devices, mounts
 from moorings_csi import mkfs
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root: it attaches a loop device")
@@ -36,7 +36,7 @@ def mounted(device, target):
 @pytest.mark.parametrize("request_of_debugfs", ["ssv state 1", "ssv state 0"], ids=["clean", "not clean"])
 def test_it_mounts_while_a_starting_program_has_copies_of_the_descriptors(device, tmp_path, monkeypatch, request_of_debugfs):
     programs.run([programs.find("debugfs"), "-w", "-R", request_of_debugfs, str(device)], timeout=60)
-    opened = filesystems.opened
+    opened = ext4.opened
     with ExitStack() as copies:
 
         @contextmanager
@@ -45,7 +45,7 @@ def test_it_mounts_while_a_starting_program_has_copies_of_the_descriptors(device
                 copies.callback(os.close, os.dup(descriptor))
                 yield descriptor
 
-        monkeypatch.setattr(filesystems, "opened", opened_and_copied)
+        monkeypatch.setattr(ext4, "opened", opened_and_copied)
         with mounted(device, tmp_path / "target") as target:
             assert (target / "lost+found").is_dir()
 

@@ -5,6 +5,7 @@ import subprocess
 
 import pytest
 
+from moorings_core.base.descriptors import opened
 from moorings_core.kernel import filesystems, loop_devices, mounts
 
 MIB = 1 << 20
@@ -33,7 +34,7 @@ def overwritten(file):
     os.utime(file, ns=(0, 0))
     loop = loop_devices.attach(file)
     try:
-        with filesystems.opened(loop.path, os.O_RDWR) as device:
+        with opened(loop.path, os.O_RDWR) as device:
             os.pwrite(device, b"content", 4096)
             os.fsync(device)
     finally:

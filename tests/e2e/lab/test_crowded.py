@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from moorings_core.kernel import filesystems
+from moorings_core.base.descriptors import opened
 from moorings_core.kubernetes.cri import shared_shim
 from moorings_core.ports.cluster import UNCROWDED_NODES
 from moorings_core.ports.runtime import SHIM_GROUP
@@ -60,7 +60,7 @@ def run_beside_pods(lab, node, name, kind):
 def ending_shim(lab, node):
     """Stand in for a shim that ends just as a task joins it; the block causes the task."""
     (file,) = Path(f"/proc/{first_process(places.layout(lab), node)}/root/run/containerd/s").iterdir()
-    with filesystems.opened(file.parent) as directory, socket.socket(socket.AF_UNIX) as listener:
+    with opened(file.parent) as directory, socket.socket(socket.AF_UNIX) as listener:
         file.unlink()
         listener.bind(f"/proc/self/fd/{directory}/{file.name}")  # the whole path is too long for a socket
         listener.listen()

@@ -10,6 +10,7 @@ from contextlib import closing
 import pytest
 
 from moorings_cni import install
+from moorings_core.base.descriptors import opened
 from moorings_core.kernel import filesystems, loop_devices, mounts
 from moorings_csi.hostpath_pool import HostPathPool
 from moorings_csi.ledger import Ledger
@@ -118,7 +119,7 @@ def test_the_cni_plugins_survive_a_power_cut(disk):
     mounting.provide(disk, SIZE)
     plugins = disk.mount_point / "bin"
     install.executables(plugins, disk.mount_point / "cni.sock", disk.mount_point / "spool")
-    with filesystems.opened(plugins) as directory:
+    with opened(plugins) as directory:
         os.fsync(directory)  # as the journal's next commit does: names without data
     cut_power(disk)
     assert install.own_script(plugins / install.LOOPBACK)

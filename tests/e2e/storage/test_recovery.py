@@ -7,6 +7,7 @@ from pathlib import Path
 import grpc
 import pytest
 
+from moorings_core.base.descriptors import opened
 from moorings_core.client.resources import CSI_NODES
 from moorings_core.kernel import filesystems, mounts
 from moorings_core.ports.storage import DEAD_VOLUME
@@ -64,7 +65,7 @@ async def test_a_dead_file_system_is_mounted_again_once_its_pod_has_gone(pool, f
     if fs_type == "ext4":
         Path("/sys/fs/ext4", Path(mounts.mount_at(volume.target).source).name, "trigger_fs_error").write_text("a test")
     else:
-        with filesystems.opened(volume.target) as descriptor:
+        with opened(volume.target) as descriptor:
             filesystems.shut_down(descriptor)
 
     async def is_reported():

@@ -9,13 +9,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from moorings_core.base.scheme.schema import named
+from moorings_core.base.values.merge_patch import merge_patch
 from moorings_core.kubernetes.api.patch import (
     KeyMissing,
     PatchDoesNotFit,
     PatchError,
     PatchTooLarge,
     json_patch,
-    merge_patch,
     strategic_patch,
 )
 

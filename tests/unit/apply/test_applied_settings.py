@@ -4,9 +4,10 @@ import pytest
 
 from moorings_core.clusters.restarts.applied_settings import FILE, AppliedSettings
 from moorings_core.clusters.restarts.server import ServerRestarts
-from moorings_core.clusters.restarts.settings import OF_SERVERS, config_of
+from moorings_core.clusters.restarts.settings import OF_SERVERS
 from moorings_core.kubernetes.api.identity_lease import IdentityLease
 from moorings_core.ports.errors import MooringsError
+from moorings_core.swaps.choice import config_of
 
 OLD = "server: {audit: {keep: 1}}"
 NEW = "server: {audit: {keep: 2}}"

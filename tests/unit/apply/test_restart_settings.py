@@ -2,7 +2,8 @@
 
 import pytest
 
-from moorings_core.clusters.restarts.settings import OF_AGENTS, OF_SERVERS, config_of, differing, settings_of, with_settings
+from moorings_core.clusters.restarts.settings import OF_AGENTS, OF_SERVERS, differing, settings_of, with_settings
+from moorings_core.swaps.choice import config_of
 
 BEFORE = "lab: {nodes: [{count: 1}]}"
 AFTER = """

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from types import SimpleNamespace
 
 import pytest
 from hypothesis import example, given
@@ -115,7 +116,12 @@ def test_the_first_live_node_is_that_of_all_nodes(steps):
 
 @pytest.mark.parametrize(
     ("reader", "key", "compares"),
-    [(Vxlan({}), "note", False), (Vxlan({}), VTEP_MAC, True), (Vxlan({}), SENDS, True), (object(), "note", True)],
+    [
+        (Vxlan({}), "note", False),
+        (Vxlan({}), VTEP_MAC, True),
+        (Vxlan({}), SENDS, True),
+        (SimpleNamespace(own_annotations=None), "note", True),
+    ],
 )
 async def test_an_own_annotation_takes_all_peers_only_if_a_transport_may_read_it(reader, key, compares):
     cache, nodes = PeerCache(OWN, ADDRESSES), first_nodes()

@@ -56,7 +56,7 @@ WRONG = [
     ("storage: [{name: Fast Disks}]", 1, "storage[0].name", "did you mean 'fast-disks'?"),
     ("server: {store: {backend: etcd, parameters: {endpoint: x}}}", 1, "server.store.parameters.endpoint", "did you mean 'endpoints'?"),
     ("server: {audit: {policy: /nowhere/audit.yaml}}", 1, "server.audit.policy", "/nowhere/audit.yaml: No such file or directory"),
-    ("server: {oidc: [{issuer: 'https://a.b', clientID: x, caFile: /bin/sh}]}", 1, "server.oidc", "not a text file"),
+    ("server: {oidc: [{issuer: 'https://a.b', clientID: x, caFile: /bin/sh}]}", 1, "server.oidc", "expected PEM"),
     ("server: {port: '6443'}", 1, "server.port", "leave out the quotes, 6443"),
     ("cloud: {backend: metal, parameters: {pools: 192.0.2.0/28}}", 1, "cloud.parameters.pools", "expected a list"),
     ("lab: {nodes: [{name: s, roles: [server]}, {count: '3'}]}", 1, "lab.nodes[1].count", "leave out the quotes, 3"),

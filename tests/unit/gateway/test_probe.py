@@ -8,6 +8,9 @@ import pytest
 
 from moorings_gateway.node import probe
 
+OWN = b"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\ntoken"
+FOREIGN = b"HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n"
+
 
 async def expect_from(answers, delay):
     async def answer(reader, writer):
@@ -26,11 +29,11 @@ def short_deadline(monkeypatch):
 
 
 async def test_slow_answers_may_together_take_longer_than_the_deadline():
-    answers = iter([b"token"] * probe.IN_A_ROW)
+    answers = iter([OWN] * probe.IN_A_ROW)
     await expect_from(answers, 1.1 * probe.SECONDS / probe.IN_A_ROW)
     assert list(answers) == []
 
 
 async def test_some_good_answers_do_not_postpone_the_failure():
-    with pytest.raises(probe.ProbeFailed, match="another program"):
-        await expect_from(itertools.cycle([b"token", b"another program"]), 0)
+    with pytest.raises(probe.ProbeFailed, match="HTTP 404"):
+        await expect_from(itertools.cycle([OWN, FOREIGN]), 0)

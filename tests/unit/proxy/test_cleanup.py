@@ -17,7 +17,7 @@ async def test_remains_are_an_error(monkeypatch, done, message):
 
 
 async def test_a_backend_that_cannot_list_its_state_refuses_a_dry_run():
-    proxy = SimpleNamespace(handover=AsyncMock())
+    proxy = SimpleNamespace(handover=AsyncMock(), installed=lambda: None)
     with pytest.raises(ProxyError, match="does not support --dry-run"):
         await cleanup.clean_up(proxy, "other", dry_run=True)
     proxy.handover.assert_not_called()

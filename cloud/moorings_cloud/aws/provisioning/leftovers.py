@@ -10,9 +10,7 @@ from moorings_cloud.aws.provider import AwsProvider
 from moorings_cloud.aws.tags import CLUSTER, RESOURCE, pairs
 from moorings_cloud.engine.errors import ResourceInUse, ResourceNotFound
 from moorings_cloud.engine.infrastructure import PATIENCE, infrastructure
-from moorings_cloud.engine.model import Observed
-from moorings_cloud.engine.provider import HasNoOwnerTag, ResourceType
-from moorings_cloud.engine.stacks import Stacks
+from moorings_cloud.engine.provider import ResourceType
 from moorings_cloud.engine.teardown import attempt_all, delete_stacks
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.provisioning import CloudResource
@@ -41,7 +39,7 @@ class Leftovers:
             await stacks.refresh()
             for stack in [*stacks.inventory.stacks]:
                 for resource in stacks.inventory.stack(stack):
-                    if _may_be_foreign(stacks, resource):
+                    if stacks.may_be_foreign(resource):
                         stacks.inventory.drop(resource.key)
             await delete_stacks(stacks, patience)
 
@@ -79,8 +77,3 @@ class Leftovers:
         parameters = of_config(self._config, {**self._config.cloud.parameters, "vpc": vpc})
         types = AwsProvider(parameters, cluster=self._mark.uid).types
         return {name: kind for name, kind in types.items() if name != "prefixes"}  # those went with their instances
-
-
-def _may_be_foreign(stacks: Stacks, resource: Observed) -> bool:
-    kind = stacks.types[resource.type]
-    return isinstance(kind, HasNoOwnerTag) and not kind.is_abandoned(resource)

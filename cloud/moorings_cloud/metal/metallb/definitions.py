@@ -1,13 +1,12 @@
 """CustomResourceDefinitions for MetalLB's kinds. Those that a real MetalLB has installed are used as they are."""
 
 import asyncio
-import contextlib
 
 from moorings_cloud.metal import pool_definition
 from moorings_cloud.metal.pool_definition import COUNT, TEXT, ensure_definition, fields, selector
+from moorings_core.client.lookup import get_or_create
 from moorings_core.client.resources import NAMESPACES
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import AlreadyExists, NotFound
 from moorings_core.ports.objects import Object, Resource
 
 GROUP = "metallb.io"
@@ -85,11 +84,8 @@ def is_ours(stored: Object) -> bool:
 
 async def install(client: Client) -> bool:
     """Create the namespace and the missing definitions; return whether that of the pools is ours. Raises ApiError."""
-    try:
-        await client.get(NAMESPACES, NAMESPACE)  # the Helm chart creates it, and grants no right to create namespaces
-    except NotFound:
-        with contextlib.suppress(AlreadyExists):
-            await client.create(NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}})
+    # The Helm chart creates the namespace, and grants no right to create one.
+    await get_or_create(client, NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}})
     async with asyncio.TaskGroup() as group:
         tasks = {resource: group.create_task(ensure_definition(client, definition(resource), is_ours)) for resource in SPECS}
     return is_ours(tasks[POOLS].result())

@@ -1,12 +1,12 @@
 """The files through which an agent finds and stops the processes that answer DNS while it is away. See `ports.dns.StandbyDns`."""
 
-import os
 import socket
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 from moorings_core.base import file_lock
+from moorings_core.base.descriptors import short_path
 
 DIRECTORY = "dns"
 """Below the node's `run`"""
@@ -26,16 +26,6 @@ def mark_agent(run: Path) -> None:
     directory.mkdir(mode=0o700, exist_ok=True)
     (directory / AGENT_LOCK).touch()
     _marks.enter_context(file_lock.shared(directory / AGENT_LOCK))
-
-
-@contextmanager
-def short_path(directory: Path) -> Iterator[Path]:
-    """Yield another name of a directory, since a socket's path has at most 107 bytes. Source: unix(7)."""
-    descriptor = os.open(directory, os.O_PATH)
-    try:
-        yield Path(f"/proc/self/fd/{descriptor}")
-    finally:
-        os.close(descriptor)
 
 
 @contextmanager

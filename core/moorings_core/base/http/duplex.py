@@ -4,6 +4,8 @@ import asyncio
 from collections.abc import AsyncGenerator, Coroutine
 from typing import Any
 
+from moorings_core.base.tasks import all_in_background
+
 from . import websocket
 
 CHUNK = 64 * 1024
@@ -13,13 +15,8 @@ TURN_SECONDS = 0.002
 
 async def run_until_first_ends(*directions: Coroutine[Any, Any, None]) -> None:
     """Run the directions of a stream until one of them ends, however it ends; then end the others."""
-    tasks = [asyncio.create_task(direction) for direction in directions]
-    try:
+    async with all_in_background(directions) as tasks:
         await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
-    finally:
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
 
 
 async def websocket_messages(

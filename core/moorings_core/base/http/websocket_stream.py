@@ -5,7 +5,7 @@ import base64
 import os
 import socket
 from collections import deque
-from contextlib import suppress
+from contextlib import closing, suppress
 
 from . import websocket
 from .duplex import CHUNK, run_until_first_ends
@@ -64,10 +64,8 @@ class WebSocketStream:
         """Carry binary messages to and from a socket until either side ends, then close both."""
         try:
             reader, writer = await asyncio.open_connection(sock=sock, limit=CHUNK)
-            try:
+            with closing(writer):
                 await run_until_first_ends(self._send_from(reader), self._receive_into(writer))
-            finally:
-                writer.close()
             await self._finish()
         finally:
             self.close()

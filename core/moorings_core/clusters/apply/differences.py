@@ -7,13 +7,12 @@ from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.paging import all_of
 from moorings_core.client.resources import BACKEND_SWAPS
 from moorings_core.clusters.restarts.messages import restart_of
-from moorings_core.clusters.restarts.settings import config_of
 from moorings_core.config.cluster_map import FILE
 from moorings_core.config.passwords import insert_passwords
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object
-from moorings_core.swaps.choice import Section
+from moorings_core.swaps.choice import Section, config_of
 from moorings_core.swaps.stored_file import read_config_map
 
 from . import drift

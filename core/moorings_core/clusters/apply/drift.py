@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
+from moorings_core.base.name_lists import some
 from moorings_core.client.resources import NODES
 from moorings_core.config.range_record import recorded_ranges
 from moorings_core.ports.client import Client
@@ -13,7 +14,6 @@ from moorings_core.ports.objects import Object, name_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.swaps.backend_swap import Phase, last_effective, phase_of
 from moorings_core.swaps.choice import RANGES, Section
-from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.ranges.change import leftover_pods
 from moorings_core.swaps.storage.drift import differences
 

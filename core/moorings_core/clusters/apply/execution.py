@@ -7,13 +7,14 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
+from moorings_core.base.name_lists import some
 from moorings_core.base.terminal.plan_review import Review
 from moorings_core.base.terminal.plans import Plan, PlanStep
 from moorings_core.base.terminal.progress import say
 from moorings_core.client.admin_client import connected
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.rollout_health import RolloutHealth
-from moorings_core.clusters.restarts.settings import OF_AGENTS, OF_SERVERS, config_of, is_within
+from moorings_core.clusters.restarts.settings import OF_AGENTS, OF_SERVERS, is_within
 from moorings_core.config import with_storage
 from moorings_core.config.passwords import extract_passwords, insert_passwords
 from moorings_core.kubernetes.api.config_passwords import write_passwords
@@ -22,8 +23,7 @@ from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.losses import Waiver
 from moorings_core.swaps import stored_file, swapping
 from moorings_core.swaps.backend_swap import Phase, Status
-from moorings_core.swaps.choice import PATHS, Section
-from moorings_core.swaps.node_barrier import some
+from moorings_core.swaps.choice import PATHS, Section, config_of
 from moorings_core.swaps.storage.drift import moves_have_begun
 from moorings_core.swaps.swap_planning import SwapStep, plan_next_swap
 

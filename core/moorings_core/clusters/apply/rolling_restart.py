@@ -11,6 +11,7 @@ import time
 from collections.abc import Awaitable, Callable, Collection
 from contextlib import suppress
 
+from moorings_core.base.name_lists import some
 from moorings_core.base.polling import Attempts
 from moorings_core.client.editing import edit
 from moorings_core.client.health import SKIP_ADVICE, Unhealthy
@@ -21,7 +22,6 @@ from moorings_core.config.cluster_map import NAME, NAMESPACE
 from moorings_core.config.passwords import extract_passwords
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, MooringsError
-from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.stored_file import annotate
 from moorings_core.swaps.swapping import Say
 

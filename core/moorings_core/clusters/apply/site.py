@@ -5,12 +5,13 @@ from pathlib import Path
 from typing import NamedTuple
 
 from moorings_core.base.terminal.plans import Method, PlanStep
-from moorings_core.clusters.restarts.settings import config_of, settings_of, with_settings
+from moorings_core.clusters.restarts.settings import settings_of, with_settings
 from moorings_core.config.validation import validate
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.losses import Waiver
+from moorings_core.swaps.choice import config_of
 
 from . import change_plan
 from .change_plan import PlannedChange

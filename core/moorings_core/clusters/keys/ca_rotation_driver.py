@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
+from moorings_core.base.name_lists import some
 from moorings_core.base.pki import ca_rotation
 from moorings_core.base.pki.ca_rotation import NAMESPACE, SECRET, Rotation
 from moorings_core.base.pki.encryption_keys import Keyring
@@ -27,7 +28,6 @@ from moorings_core.client.informer import Informer
 from moorings_core.client.paging import PAGE, pages_of
 from moorings_core.client.resources import CONFIG_MAPS, NODES, PODS, SECRETS
 from moorings_core.config import cluster_map
-from moorings_core.health.cluster_findings import some
 from moorings_core.kubernetes.api import version_skew
 from moorings_core.kubernetes.api.identity_lease import address_of, list_live_leases, status_of
 from moorings_core.ports.client import Client

@@ -1,8 +1,8 @@
 """The two halves of a CA rotation, each of which can be repeated after an interruption."""
 
+from moorings_core.base.name_lists import some
 from moorings_core.base.pki.trust_bundle import RETIRE, SERVE, SIGN, TRUST
 from moorings_core.base.terminal.progress import say
-from moorings_core.health.cluster_findings import some
 
 from .ca_rotation_driver import CaRotationDriver, RotationRefused
 

@@ -8,6 +8,7 @@ import json
 import ssl
 import sys
 import time
+from contextlib import closing
 from http.client import HTTPException, HTTPSConnection
 from typing import Any
 
@@ -24,13 +25,10 @@ def call(endpoint: str, keys: str, path: str, request: dict[str, object]) -> Any
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.load_verify_locations(f"{keys}/ca.crt")
     context.load_cert_chain(f"{keys}/member.crt", f"{keys}/member.key")
-    connection = HTTPSConnection(endpoint, context=context, timeout=CALL_SECONDS)
-    try:
+    with closing(HTTPSConnection(endpoint, context=context, timeout=CALL_SECONDS)) as connection:
         connection.request("POST", f"/v3/{path}", json.dumps(request))
         response = connection.getresponse()
         body = response.read().decode(errors="replace")
-    finally:
-        connection.close()
     if response.status != 200:
         raise EtcdRefused(body)
     return json.loads(body)

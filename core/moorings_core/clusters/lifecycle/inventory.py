@@ -9,9 +9,10 @@ from contextlib import suppress
 from dataclasses import asdict, dataclass
 
 from moorings_core.base import release
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import AlreadyExists, NotFound
+from moorings_core.ports.errors import AlreadyExists
 from moorings_core.ports.objects import Object
 
 from .errors import Refused
@@ -32,11 +33,8 @@ class Entry:
 
 async def read_inventory(client: Client) -> dict[str, Entry]:
     """Return the entries by node. Raises ApiError, Refused, UnknownFormat."""
-    try:
-        config_map = await client.get(CONFIG_MAPS, NAME, NAMESPACE)
-    except NotFound:
-        return {}
-    return entries_of(config_map)
+    config_map = await find(client, CONFIG_MAPS, NAME, NAMESPACE)
+    return entries_of(config_map) if config_map else {}
 
 
 def entries_of(config_map: Object) -> dict[str, Entry]:

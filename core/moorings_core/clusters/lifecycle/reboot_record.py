@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from datetime import UTC, datetime
 
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config.cluster_map import NAMESPACE
 from moorings_core.ports import timestamps
@@ -22,9 +23,8 @@ VALID_SECONDS = 24 * 3600
 
 async def read(client: Client, *, updates: bool) -> dict[str, str]:
     """Return nothing if the finished hosts need another turn: theirs was long ago, or without the update that is wanted now."""
-    try:
-        record = await client.get(CONFIG_MAPS, NAME, NAMESPACE)
-    except NotFound:
+    record = await find(client, CONFIG_MAPS, NAME, NAMESPACE)
+    if record is None:
         return {}
     is_old = timestamps.since(annotation_of(record, WRITTEN), datetime.now(UTC)) > VALID_SECONDS
     if is_old or (updates and not annotation_of(record, UPDATES)):

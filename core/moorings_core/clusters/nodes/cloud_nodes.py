@@ -22,13 +22,14 @@ from moorings_core.base.terminal.plans import Plan
 from moorings_core.base.terminal.progress import say, step
 from moorings_core.client import drain, kubeconfig
 from moorings_core.client.http import HttpClient
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import CONFIG_MAPS, NAMESPACES, NODES
 from moorings_core.config import backends, cluster_map, load_text
 from moorings_core.ports.cloud import MachineRequest, Machines, MakesMachines
 from moorings_core.ports.cluster import ClusterConfig
-from moorings_core.ports.errors import MooringsError, NotFound
+from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.losses import Waiver
-from moorings_core.ports.objects import Object, name_of, uid_of
+from moorings_core.ports.objects import name_of, uid_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.swaps.node_needs import placement_with_needs
 
@@ -98,7 +99,7 @@ async def remove(
     waivers = frozenset(Waiver) if force else waivers
     review = review or Review(dry_run, write=say)
     async with _connected(data) as cluster:
-        node = await _node(cluster.client, name)
+        node = await find(cluster.client, NODES, name)
         machine = await asyncio.to_thread(cluster.machines.find, name)
         if node is not None and (not machine or node["spec"].get("providerID", "") not in ("", machine)):
             raise CloudNodeError(
@@ -132,8 +133,7 @@ async def _connected(data: Path) -> AsyncIterator[_Cluster]:
     pki = data / "pki"
     if not (pki / "ca.key").exists():
         raise CloudNodeError(f"{pki}/ca.key does not exist: run this where `moorings server` has run, or give its --data")
-    client = HttpClient.from_kubeconfig(pki / "admin.kubeconfig")
-    try:
+    async with HttpClient.from_kubeconfig(pki / "admin.kubeconfig") as client:
         text = (await client.get(CONFIG_MAPS, cluster_map.NAME, cluster_map.NAMESPACE))["data"][cluster_map.FILE]
         config = load_text(text, "configmap kube-system/moorings")
         uid = uid_of(await client.get(NAMESPACES, "kube-system"))
@@ -143,8 +143,6 @@ async def _connected(data: Path) -> AsyncIterator[_Cluster]:
             raise CloudNodeError(f"the cluster's cloud {chosen.backend!r} can't create machines; libvirt can")
         machines = await asyncio.to_thread(partial(backend.machines, chosen.parameters, cluster=uid))
         yield _Cluster(client, config, machines, pki)
-    finally:
-        await client.close()
 
 
 def _credentials(cluster: _Cluster, name: str) -> dict[str, bytes]:
@@ -155,16 +153,9 @@ def _credentials(cluster: _Cluster, name: str) -> dict[str, bytes]:
         return {file.name: file.read_bytes() for file in Path(directory).iterdir()}
 
 
-async def _node(client: HttpClient, name: str) -> Object | None:
-    try:
-        return await client.get(NODES, name)
-    except NotFound:
-        return None
-
-
 async def _ready(client: HttpClient, name: str, timeout: float) -> None:
     async def is_ready() -> bool:
-        node = await _node(client, name)
+        node = await find(client, NODES, name)
         return node is not None and takes_pods(node)
 
     late = CloudNodeError(

@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from functools import partial
 
+from moorings_core.base.component_helpers.csi_volumes import driver_of
 from moorings_core.base.component_helpers.node_removal import pinned_values
 from moorings_core.base.component_helpers.pod_references import claims
 from moorings_core.base.component_helpers.storage_class import MADE_WITH, class_of
@@ -27,11 +28,6 @@ from .classes import Drivers
 from .journal import NAMESPACE, WaitingClaim
 from .nodes import Fates, remove_pods
 from .surviving import Mount
-
-
-def driver_of(volume: Object) -> str:
-    """Return a PersistentVolume's CSI driver, or ""."""
-    return str((volume["spec"].get("csi") or {}).get("driver", ""))
 
 
 def is_listed_by_driver(volume: Object) -> bool:

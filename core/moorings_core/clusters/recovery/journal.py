@@ -10,9 +10,9 @@ import json
 from dataclasses import asdict, dataclass, field
 
 from moorings_core.base import release
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Key, Object, name_of
 
 NAME = "moorings-restore"
@@ -75,10 +75,8 @@ class WaitingClaim:
 
 async def read_journal(client: Client) -> Journal | None:
     """Return that of the cluster's last restore. Raises ApiError, UnknownFormat."""
-    try:
-        return Journal.of(await client.get(CONFIG_MAPS, NAME, NAMESPACE))
-    except NotFound:
-        return None
+    config_map = await find(client, CONFIG_MAPS, NAME, NAMESPACE)
+    return Journal.of(config_map) if config_map else None
 
 
 async def read_claims(client: Client) -> list[WaitingClaim]:

@@ -3,9 +3,9 @@
 Source: Kubernetes' "Using RBAC Authorization", "Referring to subjects": an account is also a user, and a member of its namespace's group.
 """
 
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import CLUSTER_ROLE_BINDINGS, ROLE_BINDINGS
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import NotFound
 from moorings_core.ports.losses import Loss, LossKind, ObjectName
 from moorings_core.ports.objects import Object, Resource, key_of
 
@@ -42,8 +42,7 @@ async def outside_losses(client: Client, archive: Archive, namespace: str, targe
 
 async def _names_all(client: Client, resource: Resource, binding: Object, subjects: list[Object]) -> bool:
     key = key_of(binding)
-    try:
-        present = await client.get(resource, key.name, key.namespace)
-    except NotFound:
+    present = await find(client, resource, key.name, key.namespace)
+    if present is None:
         return False
     return all(subject in (present.get("subjects") or ()) for subject in subjects)

@@ -10,6 +10,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from moorings_core.base.component_helpers.csi_volumes import identity_of
 from moorings_core.base.polling import Attempts
 from moorings_core.clusters.lifecycle.errors import StepFailed, listing
 from moorings_core.clusters.lifecycle.hosts import Host, by_name
@@ -41,12 +42,6 @@ class FoundVolume:
     manifest: Object
     attached_to: Sequence[str] = ()
     """The CSI node IDs of the machines that have a cloud's disk"""
-
-
-def identity_of(volume: Object) -> tuple[str, str]:
-    """Return the driver and the handle of a PersistentVolume."""
-    source = volume["spec"].get("csi") or {}
-    return source.get("driver", ""), source.get("volumeHandle", "")
 
 
 async def read_mounts(hosts: Sequence[Host]) -> dict[str, set[Mount]]:

@@ -5,12 +5,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from moorings_core.base.component_helpers.claim_records import VolumeState
+from moorings_core.base.component_helpers.csi_volumes import identity_of
 from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Key, Object, name_of
 from moorings_core.volumes.volume_backups import BackupEntry
 
 from .journal import WaitingClaim
-from .surviving import FoundVolume, identity_of
+from .surviving import FoundVolume
 
 SUPERSEDED = (VolumeState.FORMER, VolumeState.TEMPORARY, VolumeState.FOREIGN)
 

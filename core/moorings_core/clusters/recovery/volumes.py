@@ -3,6 +3,7 @@
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 
+from moorings_core.base.component_helpers.csi_volumes import driver_of, identity_of
 from moorings_core.base.component_helpers.volume_marks import AWAITS_DATA, awaits_data
 from moorings_core.base.terminal.progress import say
 from moorings_core.client.paging import all_of
@@ -22,12 +23,11 @@ from moorings_core.volumes.commands.repositories import BackupError
 from moorings_core.volumes.commands.restores import restore_entry
 
 from .archive import CLUSTER_FILE
-from .claims import driver_of
 from .classes import own_drivers
 from .journal import NAMESPACE, WaitingClaim, read_claims
 from .sources import Source
 from .stored_volumes import find_backups
-from .surviving import FoundVolume, identity_of, scan
+from .surviving import FoundVolume, scan
 from .volume_choice import Choice, StoredVolume, Survivors, choose, described
 
 

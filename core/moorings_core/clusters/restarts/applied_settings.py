@@ -18,8 +18,9 @@ from moorings_core.base.log import get_logger
 from moorings_core.config import load_text, read_stored
 from moorings_core.kubernetes.store import active_store
 from moorings_core.ports.errors import MooringsError
+from moorings_core.swaps.choice import config_of
 
-from .settings import OF_SERVERS, RANGE_FIELDS, Settings, config_of, differing, settings_of, with_settings
+from .settings import OF_SERVERS, RANGE_FIELDS, Settings, differing, settings_of, with_settings
 
 log = get_logger(__name__)
 FILE = "applied-settings.yaml"

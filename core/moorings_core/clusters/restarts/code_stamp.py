@@ -7,11 +7,12 @@ next execve, so it is never stale. Source: memfd_create(2), which says that /pro
 import hashlib
 import os
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, suppress
 from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
 
+from moorings_core.base.descriptors import closing_descriptor
 from moorings_core.kernel import anonymous_files
 
 PACKAGES = ("moorings_core", "moorings_cni", "moorings_proxy", "moorings_csi", "moorings_cloud", "moorings_gateway", "moorings_labs")
@@ -47,14 +48,9 @@ def mark_this_process() -> None:
     anonymous_files.create(PREFIX + loaded())
 
 
-@contextmanager
-def mark_for_child() -> Iterator[int]:
-    """Yield the file's descriptor, to be passed to a process that is about to start."""
-    descriptor = anonymous_files.create(PREFIX + installed())
-    try:
-        yield descriptor
-    finally:
-        os.close(descriptor)
+def mark_for_child() -> AbstractContextManager[int]:
+    """Return the file's descriptor for a `with` block, to be passed to a process that is about to start."""
+    return closing_descriptor(anonymous_files.create(PREFIX + installed()))
 
 
 def of_process(pid: int) -> str:

@@ -17,9 +17,10 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.objects import Object
+from moorings_core.swaps.choice import config_of
 
 from .messages import MAX_FIELDS, MAX_TEXT, Report, Restart, check_of, encode, restart_of
-from .settings import config_of, differing
+from .settings import differing
 
 log = get_logger(__name__)
 SETTLE_SECONDS = 1.0

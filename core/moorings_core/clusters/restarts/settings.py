@@ -6,9 +6,7 @@ from collections.abc import Collection, Mapping
 
 import yaml
 
-from moorings_core.config.cluster_file import parse
 from moorings_core.config.diff import changed_fields
-from moorings_core.config.yaml_reader import parse_document
 from moorings_core.ports.cluster import ClusterConfig
 
 OF_AGENTS = ("kubelet", "runtime.parameters", "addons")
@@ -37,11 +35,6 @@ def is_within(path: str, sections: Collection[str]) -> bool:
 def differing(one: ClusterConfig, other: ClusterConfig, sections: Collection[str]) -> list[str]:
     """Return the paths of the fields of these sections that differ."""
     return [change.path for change in changed_fields(one, other) if is_within(change.path, sections)]
-
-
-def config_of(text: str) -> ClusterConfig:
-    """Read a cluster file, whatever backends this machine has. Raises ConfigError."""
-    return parse(parse_document(text, "cluster.yaml"))
 
 
 def settings_of(text: str, sections: Collection[str]) -> Settings:

@@ -4,10 +4,10 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
+from moorings_core.base.name_lists import some
 from moorings_core.base.release import FORMATS, LAB_FORMATS, VERSION
 from moorings_core.client.problem_reports import node_problems
 from moorings_core.config import ConfigError, cloud_choice
-from moorings_core.health.cluster_findings import some
 from moorings_core.kubernetes.api.identity_lease import address_of, status_of
 from moorings_core.kubernetes.api.version_skew import agent_version, has_agent, is_earlier
 from moorings_core.ports import network, objects

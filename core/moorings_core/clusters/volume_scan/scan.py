@@ -98,25 +98,19 @@ class Scanner:
         with short_name(self.host.server_data / "csi" / answer.driver.name) as directory:
             if not await is_listening(directory / "csi.sock"):
                 return  # another server has the Lease
-            connection = CsiClient(directory / "csi.sock")
-            try:
+            async with CsiClient(directory / "csi.sock") as connection:
                 await self._list(answer, connection)
-            finally:
-                await connection.close()
 
     async def _ask_agent(self, answer: Answer, root: Path) -> None:
         with short_name(root) as directory:
             socket = directory / "plugins" / answer.driver.name / "csi.sock"
             if not await is_listening(socket):
                 raise MooringsError("it does not run on this node: see `moorings cluster status`")
-            connection = CsiClient(socket)
-            try:
+            async with CsiClient(socket) as connection:
                 place = await connection.call("NodeGetInfo")
                 answer.is_shared = place.node_id not in place.accessible_topology.segments.values()
                 with suppress(Forbidden):  # a server can read the Secret, and lists these volumes
                     await self._list(answer, connection)
-            finally:
-                await connection.close()
 
     async def _ask_own_controller(self, answer: Answer) -> None:
         answer.is_shared = True

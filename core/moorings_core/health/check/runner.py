@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 
+from moorings_core.base.tasks import cancel_all
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import STORAGE_CLASSES
 from moorings_core.ports.errors import ApiError, Forbidden
@@ -93,9 +94,7 @@ async def _check_network(context: Context, nodes: Sequence[survey.Node], chosen:
             return [started, *(Finding.skipped(name, "fewer than two probe pods run") for name in names)]
         return [started, *await together(_result(name, checks[name](context)) for name in names)]
     finally:
-        for task in guarded:
-            task.cancel()
-        await asyncio.gather(*guarded, return_exceptions=True)
+        await cancel_all(guarded)
 
 
 async def _start_probes(context: Context, nodes: Sequence[survey.Node], chosen: list[str]) -> str:

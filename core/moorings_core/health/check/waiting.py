@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator, Awaitable, Iterable
 from typing import TypeVar
 
 from moorings_core.base.backoff import Backoff
+from moorings_core.base.tasks import all_in_background
 
 POLLING = Backoff(0.1, 1.0, 1.15)
 MIN_REPEATS = 2
@@ -27,10 +28,5 @@ async def attempts(seconds: float) -> AsyncIterator[None]:
 
 async def together(work: Iterable[Awaitable[T]]) -> list[T]:
     """As asyncio.gather, but nothing runs on after an error: it could create objects behind the cleanup."""
-    tasks = [asyncio.ensure_future(part) for part in work]
-    try:
+    async with all_in_background(work) as tasks:
         return await asyncio.gather(*tasks)
-    finally:
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)

@@ -4,9 +4,9 @@ from collections.abc import AsyncIterator, Collection
 from dataclasses import dataclass
 from pathlib import Path
 
+from moorings_core.base.name_lists import some
 from moorings_core.client.http import HttpClient
 from moorings_core.client.paging import pages_of
-from moorings_core.health.cluster_findings import some
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.findings import Failed
 from moorings_core.ports.objects import Object, Resource

@@ -3,8 +3,7 @@
 import asyncio
 import ssl
 import warnings
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager, suppress
+from contextlib import suppress
 from urllib.parse import urlsplit
 
 from moorings_core.base.addresses import url_host
@@ -27,7 +26,8 @@ async def anonymous_access(target: Target) -> str:
     """Every collection is refused to anonymous users."""
     own = target.client.credentials
     paths = [*OTHER_PATHS, *await _collections(target.client)]
-    async with _client(Credentials(own.server, own.ca, server_name=own.server_name, insecure=own.insecure)) as nobody:
+    anonymous = Credentials(own.server, own.ca, server_name=own.server_name, insecure=own.insecure)
+    async with HttpClient(anonymous, timeout=SECONDS) as nobody:
         served = [path for path in paths if (await nobody.raw("GET", path, {"limit": "1"})).status not in REFUSED]
     require_none(served, "served without credentials", "delete the bindings of system:anonymous and system:unauthenticated")
     return f"{len(paths)} paths are refused without credentials"
@@ -92,17 +92,8 @@ async def _ask_agent(node: Object, target: Target, slots: asyncio.Semaphore) -> 
     if not address or not port:
         return 0
     agent = Credentials(f"https://{url_host(address)}:{port}", target.client.credentials.ca, server_name=name_of(node))
-    async with slots, _client(agent) as nobody:
+    async with slots, HttpClient(agent, timeout=SECONDS) as nobody:
         try:
             return (await nobody.raw("GET", "/pods")).status
         except (ServiceUnavailable, ServerTimeout):
             return 0
-
-
-@asynccontextmanager
-async def _client(credentials: Credentials) -> AsyncIterator[HttpClient]:
-    client = HttpClient(credentials, timeout=SECONDS)
-    try:
-        yield client
-    finally:
-        await client.close()

@@ -7,7 +7,7 @@ import os
 import socket
 import struct
 from collections.abc import Callable, Collection, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from typing import TypeVar
 
 from moorings_core.kernel.namespaces import call_in
@@ -216,7 +216,5 @@ def connect(netns: str | int | None = None) -> Iterator[Connection]:
     sock.setsockopt(SOL_NETLINK, NETLINK_CAP_ACK, 1)
     sock.setsockopt(SOL_NETLINK, NETLINK_EXT_ACK, 1)
     sock.setsockopt(SOL_NETLINK, NETLINK_GET_STRICT_CHK, 1)
-    try:
+    with closing(sock):
         yield Connection(sock)
-    finally:
-        sock.close()

@@ -1,11 +1,11 @@
 """Bootstrap objects that every cluster has: namespaces, priority classes, the service `kubernetes`, the cluster file, storage classes."""
 
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from datetime import date
 
 from moorings_core.base.component_helpers.class_secrets import with_secrets
 from moorings_core.base.component_helpers.fencing import FENCES
+from moorings_core.client.lookup import get_or_create
 from moorings_core.client.resources import CONFIG_MAPS, CSI_DRIVERS, SECRETS, SERVICE_CIDRS, STORAGE_CLASSES
 from moorings_core.config import ConfigError, cluster_map, load_text
 from moorings_core.config.backends import UnknownBackend
@@ -14,9 +14,9 @@ from moorings_core.config.passwords import extract_passwords
 from moorings_core.config.range_record import recorded_ranges, service_cidr_objects
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig, StorageConfig
-from moorings_core.ports.errors import AlreadyExists, NotFound
+from moorings_core.ports.errors import NotFound
 from moorings_core.ports.network import CLAIMS
-from moorings_core.ports.objects import Object, Resource, name_of, namespace_of
+from moorings_core.ports.objects import Object, Resource
 from moorings_core.ports.storage import IN_SERVER
 
 from .apiextensions import group_snapshot_crds, snapshot_crds
@@ -107,11 +107,7 @@ def token_tracking(day: date) -> tuple[Resource, Object]:
 async def create_missing(client: Client, wanted: list[tuple[Resource, Object]]) -> None:
     """Create the objects that do not exist; existing ones stay as they are, changed or not."""
     for resource, obj in wanted:
-        try:  # a create would run admission and validation before it finds the object
-            await client.get(resource, name_of(obj), namespace_of(obj))
-        except NotFound:
-            with suppress(AlreadyExists):
-                await client.create(resource, obj)
+        await get_or_create(client, resource, obj)
 
 
 def _kubernetes_service(config: ClusterConfig, address: str, port: int) -> list[tuple[Resource, Object]]:

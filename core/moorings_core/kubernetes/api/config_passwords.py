@@ -5,6 +5,7 @@ import base64
 from collections.abc import Mapping
 
 from moorings_core.base.log import get_logger
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import CONFIG_MAPS, SECRETS
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.config.passwords import extract_passwords
@@ -36,9 +37,8 @@ async def keep_passwords(client: Client) -> None:
 
 async def move_passwords(client: Client) -> None:
     """Move passwords from the ConfigMap to the Secret. Raises ApiError."""
-    try:
-        stored = await client.get(CONFIG_MAPS, NAME, NAMESPACE)
-    except NotFound:
+    stored = await find(client, CONFIG_MAPS, NAME, NAMESPACE)
+    if stored is None:
         return
     text, passwords = extract_passwords((stored.get("data") or {}).get(FILE, ""))
     if not passwords:

@@ -18,6 +18,7 @@ from moorings_core.base.log import get_logger
 from moorings_core.base.monitoring.histogram import compilations, evaluations
 from moorings_core.base.pki.jwt_keys import TokenSigner
 from moorings_core.base.supervise import Run, run_all
+from moorings_core.base.tasks import cancel_all
 from moorings_core.client.resources import NAMESPACES, SECRETS
 from moorings_core.kubernetes.api.local_client import LocalClient
 from moorings_core.ports.client import Write
@@ -236,9 +237,7 @@ class ApiServer:
         if self._audit is not None:
             await asyncio.to_thread(self._audit.close)
         await self.core.store.close()
-        for task in self._tasks:
-            task.cancel()
-        await asyncio.gather(*self._tasks, return_exceptions=True)
+        await cancel_all(self._tasks)
 
     async def _read_aggregated(self, path: str, query: Mapping[str, str]) -> Object:
         """Read from an aggregated API, or from the built-in metrics while no APIService replaces them. Raises ApiError."""

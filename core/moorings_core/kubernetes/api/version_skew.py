@@ -8,6 +8,7 @@ import time
 from collections.abc import Collection, Iterable
 from contextlib import suppress
 
+from moorings_core.base.name_lists import some
 from moorings_core.client.paging import all_of
 from moorings_core.client.resources import API_SERVER_LEASES, LEASES, NODES
 from moorings_core.ports.client import Client
@@ -22,7 +23,6 @@ OLDEST_RUNNING = "0.5.0"
 ADVICE = f"upgrade the cluster to {OLDEST_RUNNING} first, or power its machines off and start them with this release"
 AGENT_MARK = "+moorings"
 """In the kubeletVersion of a Node with moorings' agent; the agent's version follows"""
-MAX_NAMED = 5
 
 
 class TooOld(MooringsError):
@@ -80,8 +80,7 @@ def old_processes(leases: Iterable[Object], nodes: Iterable[Object]) -> list[str
 
 def complaint(names: Collection[str]) -> str:
     """Return the sentence that says where a release runs that is too old."""
-    rest = f" and {len(names) - MAX_NAMED} more" if len(names) > MAX_NAMED else ""
-    return f"a release older than {OLDEST_RUNNING} runs on {', '.join(list(names)[:MAX_NAMED])}{rest}"
+    return f"a release older than {OLDEST_RUNNING} runs on {some(names)}"
 
 
 async def refusal(client: Client) -> str:

@@ -6,10 +6,11 @@ Bound claims say since when no pod refers to them (condition Unused). Source: up
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 
+from moorings_core.base.component_helpers import pod_references
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
 from moorings_core.ports import conditions, timestamps
 from moorings_core.ports.client import ObjectList
-from moorings_core.ports.objects import Object, finalizers_of, is_deleting, key_of, name_of, namespace_of, status_of
+from moorings_core.ports.objects import Object, finalizers_of, is_deleting, key_of, namespace_of, status_of
 
 from . import pods, writes
 from .controller_ref import own_key
@@ -99,13 +100,7 @@ def _uses(pod: Object) -> bool:
 
 
 def _claim_names(pod: Object) -> Sequence[str]:
-    namespace, found = namespace_of(pod), []
-    for volume in pod["spec"].get("volumes") or ():
-        if claim := volume.get("persistentVolumeClaim"):
-            found.append(f"{namespace}/{claim['claimName']}")
-        elif "ephemeral" in volume:
-            found.append(f"{namespace}/{name_of(pod)}-{volume['name']}")
-    return found
+    return [f"{namespace_of(pod)}/{name}" for name in sorted(pod_references.claims(pod))]
 
 
 def _claims(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:

@@ -4,10 +4,10 @@ Such Secrets are only created by clients, which name the account in an annotatio
 pkg/controller/serviceaccount/tokens_controller.go.
 """
 
-import base64
 from collections.abc import Callable, Iterable, Sequence
 from datetime import datetime
 
+from moorings_core.base.pki.join_token import encoded
 from moorings_core.base.pki.jwt_keys import legacy_claims
 from moorings_core.client.resources import SECRETS, SERVICE_ACCOUNTS
 from moorings_core.ports.client import Delete, Update
@@ -54,13 +54,13 @@ class TokensController:
 
     def _filled(self, secret: Object, account: Object) -> list[Intent]:
         data = secret.get("data") or {}
-        wanted = {"namespace": data.get("namespace") or _encoded(namespace_of(secret))}
+        wanted = {"namespace": data.get("namespace") or encoded(namespace_of(secret))}
         if self._ca:
-            wanted["ca.crt"] = _encoded(self._ca)
+            wanted["ca.crt"] = encoded(self._ca)
         if all(data.get(field) == value for field, value in wanted.items()) and data.get("token"):
             return []
         if not data.get("token"):
-            wanted["token"] = _encoded(self._sign(legacy_claims(account["metadata"], name_of(secret))))
+            wanted["token"] = encoded(self._sign(legacy_claims(account["metadata"], name_of(secret))))
         metadata = secret["metadata"]
         annotations = {**(metadata.get("annotations") or {}), NAME: name_of(account), UID: uid_of(account)}
         new = {**secret, "metadata": {**metadata, "annotations": annotations}, "data": {**data, **wanted}}
@@ -82,10 +82,6 @@ def _unreferenced(account: Object | None, name: str) -> list[Intent]:
 
 def _is_its(secret: Object, account: Object) -> bool:
     return annotation_of(secret, UID) in ("", uid_of(account))
-
-
-def _encoded(text: str) -> str:
-    return base64.b64encode(text.encode()).decode()
 
 
 def _secret(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:

@@ -6,6 +6,7 @@ Source: external-attacher, SyncNewOrUpdatedPersistentVolume.
 import asyncio
 from weakref import WeakValueDictionary
 
+from moorings_core.base.component_helpers.csi_volumes import volume_of
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import PERSISTENT_VOLUMES
@@ -82,11 +83,6 @@ class AttachedVolumeFinalizers:
 def finalizer_of(driver: str) -> str:
     """Return the finalizer of attachments and attached volumes, as external-attacher spells it."""
     return f"external-attacher/{driver.replace('.', '-')}"
-
-
-def volume_of(attachment: Object) -> str:
-    """Return the name of the PersistentVolume that is attached, "" for an inline volume."""
-    return str(attachment["spec"]["source"].get("persistentVolumeName") or "")
 
 
 def _finalizer(volume: Object) -> str | None:

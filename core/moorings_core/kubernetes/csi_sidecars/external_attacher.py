@@ -7,8 +7,10 @@ Source: external-attacher, csi_handler.go; CSI ControllerPublishVolume and Contr
 """
 
 from moorings_core.base.component_helpers import csi_secrets
+from moorings_core.base.component_helpers.csi_volumes import volume_of
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import CSI_NODES, VOLUME_ATTACHMENTS
 from moorings_core.kubernetes.kubelet.csi import secrets
 from moorings_core.kubernetes.kubelet.csi.capability import volume_capability
@@ -16,10 +18,10 @@ from moorings_core.kubernetes.kubelet.csi.client import CsiError
 from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
 from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import ApiError, MooringsError, NotFound
+from moorings_core.ports.errors import ApiError, MooringsError
 from moorings_core.ports.objects import Object, annotations_of, name_of
 
-from .attached_volume_finalizers import AttachedVolumeFinalizers, finalizer_of, volume_of
+from .attached_volume_finalizers import AttachedVolumeFinalizers, finalizer_of
 from .driver_assignment import Assignment
 from .finalizers import has, set_finalizers, with_, without
 from .retry_triggers import is_retry_triggered
@@ -162,9 +164,8 @@ class Attacher:
 
     async def _registered_id(self, attachment: Object, driver: Driver) -> str | None:
         """Return the driver's id of the node, None where the node or the driver on it is gone. Raises ApiError."""
-        try:
-            known = await self._client.get(CSI_NODES, attachment["spec"]["nodeName"])
-        except NotFound:
+        known = await find(self._client, CSI_NODES, attachment["spec"]["nodeName"])
+        if known is None:
             return None
         return next((str(d["nodeID"]) for d in known["spec"].get("drivers") or () if d["name"] == driver.name), None)
 

@@ -17,6 +17,7 @@ from moorings_core.base.log import get_logger
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import MAX_BACKOFF, KeyedWorker
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES, VOLUME_ATTRIBUTES_CLASSES
 from moorings_core.kubernetes.kubelet.csi import secrets
 from moorings_core.kubernetes.kubelet.csi.client import CsiError
@@ -274,11 +275,7 @@ class Provisioner:
         await driver.client.call("DeleteVolume", volume_id=made.volume.volume_id, secrets=asked["secrets"])
 
     async def _exists(self, volume: str) -> bool:
-        try:
-            await self._client.get(PERSISTENT_VOLUMES, volume)
-        except NotFound:
-            return False
-        return True
+        return await find(self._client, PERSISTENT_VOLUMES, volume) is not None
 
 
 def is_to_be_made(claim: Object, storage_class: Object) -> bool:

@@ -9,6 +9,7 @@ from moorings_core.base.component_helpers import csi_secrets
 from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import (
     PERSISTENT_VOLUME_CLAIMS,
     VOLUME_GROUP_SNAPSHOTS,
@@ -20,7 +21,7 @@ from moorings_core.kubernetes.kubelet.csi import secrets
 from moorings_core.kubernetes.kubelet.csi.client import CsiError
 from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import AlreadyExists, ApiError, NotFound
+from moorings_core.ports.errors import AlreadyExists, ApiError
 from moorings_core.ports.objects import Key, Object, annotations_of, name_of, namespace_of, status_of, uid_of
 
 from . import group_snapshot_objects
@@ -160,9 +161,8 @@ class Snapshotter:
         name = group_snapshot_objects.owner_of(snapshot)
         if not name:
             return False
-        try:
-            group = await self._client.get(VOLUME_GROUP_SNAPSHOTS, name, namespace_of(snapshot))
-        except NotFound:
+        group = await find(self._client, VOLUME_GROUP_SNAPSHOTS, name, namespace_of(snapshot))
+        if group is None:
             return False
         return group_snapshot_objects.is_of(snapshot, group) and "deletionTimestamp" not in group["metadata"]
 

@@ -9,9 +9,11 @@ A driver that is on every node by itself takes groups of volumes of one node. So
 
 from typing import Any
 
+from moorings_core.base.component_helpers.csi_volumes import identity_of
 from moorings_core.base.scheme.selectors import from_label_selector
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
+from moorings_core.client.lookup import create_or_get
 from moorings_core.client.resources import (
     VOLUME_GROUP_SNAPSHOT_CLASSES,
     VOLUME_GROUP_SNAPSHOT_CONTENTS,
@@ -24,7 +26,7 @@ from moorings_core.kubernetes.kubelet.csi.client import CsiError
 from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import AlreadyExists
-from moorings_core.ports.objects import Object, Resource, key_of, labels_of, name_of, namespace_of, status_of, uid_of
+from moorings_core.ports.objects import Object, key_of, labels_of, name_of, namespace_of, status_of, uid_of
 
 from . import group_snapshot_objects
 from .driver_assignment import Assignment
@@ -156,19 +158,17 @@ class GroupSnapshotter:
             known = self._single.contents.get(group_snapshot_objects.member_content_name(group, member))
             if known is None or status_of(known).get("snapshotHandle"):
                 return
-        volume = next((v for v in self._volumes.items.values() if _handle(v) == (content["spec"]["driver"], member["volumeHandle"])), None)
-        made = await self._create(VOLUME_SNAPSHOT_CONTENTS, group_snapshot_objects.member_content(group, content, member, volume))
-        snapshot = await self._create(VOLUME_SNAPSHOTS, group_snapshot_objects.member_snapshot(group, member, volume))
+        volume = next(
+            (v for v in self._volumes.items.values() if identity_of(v) == (content["spec"]["driver"], member["volumeHandle"])), None
+        )
+        made = await create_or_get(
+            self._client, VOLUME_SNAPSHOT_CONTENTS, group_snapshot_objects.member_content(group, content, member, volume)
+        )
+        snapshot = await create_or_get(self._client, VOLUME_SNAPSHOTS, group_snapshot_objects.member_snapshot(group, member, volume))
         bound = {"spec": {"volumeSnapshotRef": {"uid": uid_of(snapshot)}}}
         await self._client.patch(VOLUME_SNAPSHOT_CONTENTS, name_of(made), "", bound, type="merge")
         status = {"status": group_snapshot_objects.member_status(member, handle)}
         await self._client.patch(VOLUME_SNAPSHOT_CONTENTS, name_of(made), "", status, type="merge", subresource="status")
-
-    async def _create(self, resource: Resource, obj: Object) -> Object:
-        try:
-            return await self._client.create(resource, obj)
-        except AlreadyExists:
-            return await self._client.get(resource, name_of(obj), namespace_of(obj))
 
     async def has(self, driver: Driver, content: Object) -> bool:
         """Whether a driver has the group that a content made by hand names."""
@@ -267,11 +267,6 @@ async def _asked(driver: Driver, content: Object) -> Any:
             return None
         raise
     return answer.group_snapshot
-
-
-def _handle(volume: Object) -> tuple[str, str]:
-    source = volume["spec"].get("csi") or {}
-    return source.get("driver", ""), source.get("volumeHandle", "")
 
 
 def _name(obj: Object) -> tuple[str, str]:

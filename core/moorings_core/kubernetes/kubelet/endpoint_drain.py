@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass
 
 from moorings_core.base.log import get_logger
+from moorings_core.base.tasks import in_background
 from moorings_core.client.resources import ENDPOINT_SLICES
 from moorings_core.kernel import inbound_traffic
 from moorings_core.ports.client import Client
@@ -64,15 +65,11 @@ class EndpointDrain:
     async def _withdrawn(self) -> None:
         """Wait until no Service has the pod as ready. One that is deleted meanwhile, as with its namespace, is not waited for."""
         pending = set(served_ports(self.pod, self.services()))
-        watching = asyncio.create_task(self._watch(pending))
-        try:
+        async with in_background(self._watch(pending)) as watching:
             while not watching.done() and pending & served_ports(self.pod, self.services()).keys():
                 await asyncio.wait((watching,), timeout=RETRY_SECONDS)
             if watching.done():
                 watching.result()
-        finally:
-            watching.cancel()
-            await asyncio.gather(watching, return_exceptions=True)
 
     async def _watch(self, pending: set[str]) -> None:
         """Take each Service out of `pending` once its slices say so."""

@@ -14,6 +14,7 @@ from contextlib import aclosing, asynccontextmanager
 from typing import TypeVar
 
 from moorings_core.base.log import get_logger
+from moorings_core.base.tasks import in_background
 from moorings_core.config.backend_calls import STOP_SECONDS, BackendTimeout, await_backend
 from moorings_core.ports.store import (
     Batches,
@@ -327,13 +328,8 @@ class ChangeFollower:
 @asynccontextmanager
 async def _following(store: Store, target: Store, after: int) -> AsyncGenerator[ChangeFollower, None]:
     tail = ChangeFollower(target, after)
-    async with aclosing(store.watch("", after)) as batches:
-        reading = asyncio.create_task(tail.read(batches))
-        try:
-            yield tail
-        finally:
-            reading.cancel()
-            await asyncio.gather(reading, return_exceptions=True)
+    async with aclosing(store.watch("", after)) as batches, in_background(tail.read(batches)):
+        yield tail
 
 
 async def close_unused(store: Store) -> None:

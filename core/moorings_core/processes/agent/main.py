@@ -21,6 +21,7 @@ from moorings_core.base.pki import file_set
 from moorings_core.base.pki.node_credentials import NodeCredentials
 from moorings_core.base.pki.validity import validity
 from moorings_core.base.supervise import Run, run_all, supervise, until
+from moorings_core.base.tasks import in_background
 from moorings_core.client.cluster_passwords import read_passwords
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.http import HttpClient
@@ -146,12 +147,8 @@ async def run_agent(options: AgentOptions) -> None:
     _report_expiry(options)
     client = HttpClient.from_kubeconfig(options.credentials.kubeconfig, user_agent=USER_AGENT)
     client.use_http2()
-    failover = asyncio.create_task(supervise("server failover", ServerFailover(client, options.root / "servers.json").run))
-    try:
+    async with in_background(supervise("server failover", ServerFailover(client, options.root / "servers.json").run)):
         await _run_with(client, options)
-    finally:
-        failover.cancel()
-        await asyncio.gather(failover, return_exceptions=True)
 
 
 async def _run_with(client: HttpClient, options: AgentOptions) -> None:

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Collection
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
+from moorings_core.base.name_lists import some
 from moorings_core.base.polling import Attempts
 from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import BACKEND_SWAPS, NODES, PODS
@@ -16,7 +17,6 @@ from moorings_core.swaps import stored_file
 from moorings_core.swaps.backend_swap import phase_of
 from moorings_core.swaps.choice import Section
 from moorings_core.swaps.directives import runs_standalone, standalone_annotation
-from moorings_core.swaps.node_barrier import some
 
 from .node import RUNNING, UNINSTALLING
 

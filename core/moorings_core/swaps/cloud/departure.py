@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from moorings_core.base.log import get_logger
 from moorings_core.base.polling import is_set_within
+from moorings_core.base.tasks import in_background
 from moorings_core.client.cloud_view import LEFT, addresses_by_cloud, is_left
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import SERVICES
@@ -33,8 +34,7 @@ class Departure:
 
     async def run(self) -> None:
         """Return when no Service has an address of the cloud any more."""
-        following = asyncio.create_task(self._services.run())
-        try:
+        async with in_background(self._services.run()):
             await self._services.synced(timeout=3600)
             while True:
                 self._changed.clear()
@@ -44,9 +44,6 @@ class Departure:
                 wait = await self._mark(served, time.monotonic())
                 await is_set_within(self._changed, wait)
                 await asyncio.sleep(COALESCE)
-        finally:
-            following.cancel()
-            await asyncio.gather(following, return_exceptions=True)
 
     async def _mark(self, served: Sequence[Object], now: float) -> float:
         """Mark the Services that are due; return the seconds until others are."""

@@ -5,6 +5,7 @@ import json
 from collections.abc import Mapping
 from dataclasses import replace
 
+from moorings_core.base.name_lists import some
 from moorings_core.client.cloud_view import addresses_by_cloud, ingress_of
 from moorings_core.client.resources import CONFIG_MAPS, SERVICES
 from moorings_core.config.backend_calls import await_backend
@@ -20,7 +21,6 @@ from moorings_core.swaps import stored_file
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Choice, config_of
 from moorings_core.swaps.directives import Stage
-from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import ServerSteps
 

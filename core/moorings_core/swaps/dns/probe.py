@@ -7,6 +7,7 @@ import secrets
 import socket
 import struct
 from collections.abc import Collection
+from contextlib import closing
 from functools import partial
 from pathlib import Path
 from typing import NamedTuple
@@ -116,8 +117,6 @@ async def over_udp(server: Upstream, query: bytes) -> bytes:
 
 async def _over_tcp(server: Upstream, query: bytes) -> bytes:
     reader, writer = await asyncio.open_connection(*server)
-    try:
+    with closing(writer):
         writer.write(len(query).to_bytes(2, "big") + query)
         return await reader.readexactly(int.from_bytes(await reader.readexactly(2), "big"))
-    finally:
-        writer.close()

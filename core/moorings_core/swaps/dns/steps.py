@@ -3,13 +3,13 @@
 import asyncio
 from collections.abc import Mapping
 
+from moorings_core.base.name_lists import some
 from moorings_core.ports import dns
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.losses import Waiver
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Choice
 from moorings_core.swaps.directives import Report, Stage
-from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import Steps
 

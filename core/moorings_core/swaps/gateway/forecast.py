@@ -2,10 +2,10 @@
 
 from moorings_core.base.addresses import parse_address
 from moorings_core.client.cloud_view import addresses_of
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import SERVICES
 from moorings_core.config.parameters import importable_declaration
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import NotFound
 from moorings_core.ports.gateway import INGRESS_SERVICE, NAMESPACE
 from moorings_core.ports.losses import Loss, LossKind, ObjectName
 from moorings_core.swaps.choice import Choice, config_of
@@ -15,9 +15,8 @@ from moorings_core.swaps.stored_file import read_file
 
 async def ingress_address_loss(client: Client, source: Choice, target: Choice) -> Loss | None:
     """Return the loss of the addresses of the Ingresses' Service, if there is one. Raises ApiError."""
-    try:
-        service = await client.get(SERVICES, INGRESS_SERVICE, NAMESPACE)
-    except NotFound:
+    service = await find(client, SERVICES, INGRESS_SERVICE, NAMESPACE)
+    if service is None:
         return None
     lost = addresses_of(service)
     wanted = target.parameters.get("address")

@@ -6,6 +6,7 @@ from contextlib import suppress
 from functools import partial
 
 from moorings_core.base.addresses import parse_address
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import SERVICES
 from moorings_core.config.backend_calls import call_backend, rehearse_create
 from moorings_core.config.backends import create, load
@@ -141,10 +142,7 @@ def _name(run: SwapRun) -> str:
 
 
 async def _service(run: SwapRun, name: str) -> Object:
-    try:
-        return await run.client.get(SERVICES, name, NAMESPACE)
-    except NotFound:
-        return {}
+    return await find(run.client, SERVICES, name, NAMESPACE) or {}
 
 
 def _has(service: Object, address: str) -> bool:

@@ -1,9 +1,11 @@
 """Empties nodes for a handover. A cordon is written together with the swap's mark, so only the swap's own are ever lifted."""
 
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
+from functools import partial
 
 from moorings_core.base.component_helpers.job_evictions import evicted_jobs, is_fatal
+from moorings_core.base.name_lists import some
 from moorings_core.base.polling import Attempts
 from moorings_core.client import drain
 from moorings_core.client.last_replicas import LastReplicas
@@ -14,7 +16,6 @@ from moorings_core.ports.errors import NotFound
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Object, annotations_of, key_of, name_of, resource_version_of
 from moorings_core.swaps.directives import runs_port
-from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 
 from .pod_probes import LABEL
@@ -50,7 +51,7 @@ async def empty(run: SwapRun, name: str, *, spares_replicas: bool = False, spare
     except NotFound:
         return ""
     seconds = seconds_of(run)
-    if (jobs := await _await_jobs(run, name)) and spares_jobs:
+    if (jobs := await await_jobs(run, name, partial(_movable_pods, run, name))) and spares_jobs:
         return f"an eviction would fail the Jobs {some(jobs)} for good. {Waiver.ALLOW_STRANDING.flag} accepts that"
     await run.extend(seconds + run.timeout)
     await run.waiting_for(f"pods to leave {name}")
@@ -65,14 +66,14 @@ async def _movable_pods(run: SwapRun, name: str) -> Sequence[Object]:
     return drain.plan(name, pods, ()).movable
 
 
-async def _await_jobs(run: SwapRun, name: str) -> list[str]:
+async def await_jobs(run: SwapRun, name: str, pods_to_evict: Callable[[], Awaitable[Sequence[Object]]]) -> list[str]:
     """Wait for the Jobs that an eviction would fail, and return those that still run. They may have started after the plan was made."""
     if Waiver.ALLOW_STRANDING in run.waivers:
         return []
     await run.extend(seconds_of(run) + run.timeout)
     running: list[str] = []
     async for _ in Attempts(seconds_of(run), JOB_POLL_SECONDS):
-        jobs = evicted_jobs(await all_of(run.client, JOBS), await _movable_pods(run, name))
+        jobs = evicted_jobs(await all_of(run.client, JOBS), await pods_to_evict())
         running = [str(key_of(job)) for job, pods in jobs if is_fatal(job, pods)]
         if not running:
             break

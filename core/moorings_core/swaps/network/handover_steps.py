@@ -7,6 +7,7 @@ from functools import partial
 from typing import TypeVar
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
+from moorings_core.base.name_lists import some
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.losses import Waiver
@@ -14,7 +15,6 @@ from moorings_core.ports.objects import Object
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.directives import MAX_ERROR, Report, Stage, report_of, runs_port
 from moorings_core.swaps.health import confirm_health
-from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.record import time_in
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import Steps

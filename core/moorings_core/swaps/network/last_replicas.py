@@ -8,13 +8,13 @@ import time
 from collections.abc import Sequence
 
 from moorings_core.base.component_helpers.probe_pods import addresses_of
+from moorings_core.base.name_lists import some
 from moorings_core.client import drain
 from moorings_core.client.paging import all_of
 from moorings_core.client.resources import PODS
 from moorings_core.kubernetes.controllers.controller_ref import controller_of
 from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.objects import Object, is_deleting
-from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import CLEANUP_SECONDS
 

@@ -3,6 +3,7 @@
 import asyncio
 import time
 from collections.abc import Mapping
+from contextlib import closing
 from dataclasses import asdict, replace
 from functools import partial
 from typing import Any
@@ -113,7 +114,7 @@ class NetworkSwap:
         self._keeper.on_progress = follower.changed.set
         entered: Assignment | None = None
         report: Report | None = None
-        try:
+        with closing(self._probes):
             while True:
                 assignment = await follower.assignment()
                 if involves_external(assignment):  # `NodeNetwork` follows these
@@ -128,8 +129,6 @@ class NetworkSwap:
                     if report:
                         await follower.report(assignment, report.error, report.detail)
                 await follower.changed.wait()
-        finally:
-            self._probes.close()
 
     async def _enter(self, assignment: Assignment) -> None:
         self._stage_started = time.monotonic()

@@ -9,6 +9,7 @@ from contextlib import suppress
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.base.component_helpers.probe_pods import SERVE, STAY, addresses_of, default_image, last_words, probe_spec, url_of
+from moorings_core.base.name_lists import some
 from moorings_core.base.polling import Attempts
 from moorings_core.base.supervise import in_own_task
 from moorings_core.client.resources import BACKEND_SWAPS, PODS, SERVICES
@@ -19,7 +20,6 @@ from moorings_core.ports.objects import Object, is_deleting, name_of, uid_of
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Section
-from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.probing import SKIP_ADVICE
 from moorings_core.swaps.run import SwapRun
 

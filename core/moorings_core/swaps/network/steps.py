@@ -10,6 +10,7 @@ from datetime import datetime
 from typing import Any
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
+from moorings_core.base.name_lists import some
 from moorings_core.client.paging import all_of
 from moorings_core.client.resources import PODS
 from moorings_core.network.announcements import view_of
@@ -17,7 +18,6 @@ from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Object, condition_of, is_deleting
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.directives import Report, Stage, runs_port
-from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.probing import SKIP_ADVICE
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import Steps

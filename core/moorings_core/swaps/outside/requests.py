@@ -49,10 +49,8 @@ async def _answer_of(entrance: Entrance) -> Answer:
             reader, writer = await asyncio.open_connection(entrance.address, entrance.port)
     except (OSError, UnicodeError):
         return Answer.NONE
-    try:
+    with closing(writer):
         return await _http_answer(entrance, reader, writer) if entrance.kind == ROUTE else Answer.CONNECTED
-    finally:
-        writer.close()
 
 
 async def _http_answer(entrance: Entrance, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> Answer:

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from moorings_core.base.addresses import parse_address
 from moorings_core.base.component_helpers.node_removal import Placement
 from moorings_core.base.component_helpers.workload_health import owner_of
+from moorings_core.base.name_lists import some
 from moorings_core.client import resources
 from moorings_core.client.paging import all_of
 from moorings_core.config.cluster_map import FILE, NAMESPACE
@@ -19,7 +20,6 @@ from moorings_core.ports.objects import Object, annotations_of, labels_of, name_
 from moorings_core.ports.ranges import is_within, versions_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.swaps.choice import RANGES, Choice, Section, config_of
-from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.stored_file import read_config_map
 
 from . import refusals

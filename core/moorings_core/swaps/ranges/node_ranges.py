@@ -4,13 +4,13 @@ import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
 
+from moorings_core.base.name_lists import some
 from moorings_core.client.paging import all_of
 from moorings_core.client.resources import NODES
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object, is_deleting, name_of, resource_version_of, uid_of
 from moorings_core.ports.ranges import STANDBY_RANGES, ClusterRanges, first_of_each_family, fits, is_within, routed_ranges, standby_ranges
 from moorings_core.ports.simulation import REAL_NODES
-from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 
 from .change import needs_other_ranges

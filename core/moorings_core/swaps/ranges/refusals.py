@@ -7,6 +7,7 @@ from itertools import combinations
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.base.limits import MAX_CLUSTER_RANGES
+from moorings_core.base.name_lists import some
 from moorings_core.config import cidr_checks, machines_checks
 from moorings_core.config.parameters import capabilities, is_routed_outside
 from moorings_core.kubernetes.api.version_skew import has_agent
@@ -16,7 +17,6 @@ from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.objects import Object, name_of
 from moorings_core.ports.parameters import Capability
 from moorings_core.ports.ranges import is_within, overlapping, versions_of
-from moorings_core.swaps.node_barrier import some
 
 from .change import RangeChange
 

@@ -5,26 +5,26 @@ No node is cordoned: all of them hand out new addresses by then, so a pod may re
 
 from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
 from contextlib import suppress
+from functools import partial
 
-from moorings_core.base.component_helpers.job_evictions import evicted_jobs, is_fatal
 from moorings_core.base.component_helpers.node_removal import MIRROR
 from moorings_core.base.component_helpers.probe_pods import addresses_of
 from moorings_core.base.component_helpers.volume_marks import is_mover
 from moorings_core.base.component_helpers.workload_health import owner_of
+from moorings_core.base.name_lists import some
 from moorings_core.base.polling import Attempts
 from moorings_core.client import drain
 from moorings_core.client.last_replicas import LastReplicas
-from moorings_core.client.paging import all_of, pages_of
-from moorings_core.client.resources import JOBS, PODS
+from moorings_core.client.paging import pages_of
+from moorings_core.client.resources import PODS
 from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.errors import Conflict, NotFound
 from moorings_core.ports.losses import Waiver
-from moorings_core.ports.objects import Object, annotations_of, key_of, name_of, namespace_of, spec_of, uid_of
+from moorings_core.ports.objects import Object, annotations_of, name_of, namespace_of, spec_of, uid_of
 from moorings_core.ports.ranges import fits
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.health import confirm_health
-from moorings_core.swaps.network.handover_drain import JOB_POLL_SECONDS, is_wired, seconds_of
-from moorings_core.swaps.node_barrier import some
+from moorings_core.swaps.network.handover_drain import await_jobs, is_wired, seconds_of
 from moorings_core.swaps.run import SwapRun
 
 Rewire = Callable[[Sequence[str]], Awaitable[object]]
@@ -69,7 +69,8 @@ class Renewal:
 
     async def _renew(self, node: str) -> None:
         run = self._run
-        await self._await_jobs(node)
+        if jobs := await await_jobs(run, node, partial(self.remaining, node)):
+            raise SwapFailed(f"an eviction would fail the Jobs {some(jobs)} for good. {Waiver.ALLOW_STRANDING.flag} accepts that")
         pods = await self.remaining(node)
         unowned = [pod for pod in pods if not _is_replaced(pod)]
         if Waiver.ALLOW_UNOWNED_PODS not in run.waivers and (names := [drain.pod_name(pod) for pod in unowned if not owner_of(pod)]):
@@ -94,21 +95,6 @@ class Renewal:
             if not waiting:
                 return
         raise SwapFailed(f"{some(waiting)} have not restarted with new addresses: see `kubectl describe pod`")
-
-    async def _await_jobs(self, node: str) -> None:
-        """They may have started after the plan was made."""
-        run = self._run
-        if Waiver.ALLOW_STRANDING in run.waivers:
-            return
-        await run.extend(seconds_of(run) + run.timeout)
-        running: list[str] = []
-        async for _ in Attempts(seconds_of(run), JOB_POLL_SECONDS):
-            jobs = evicted_jobs(await all_of(run.client, JOBS), await self.remaining(node))
-            running = [str(key_of(job)) for job, pods in jobs if is_fatal(job, pods)]
-            if not running:
-                return
-            await run.waiting_for(f"the Jobs {some(running)} on {node} to finish, which an eviction would fail")
-        raise SwapFailed(f"an eviction would fail the Jobs {some(running)} for good. {Waiver.ALLOW_STRANDING.flag} accepts that")
 
 
 def _is_replaced(pod: Object) -> bool:

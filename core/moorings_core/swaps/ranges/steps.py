@@ -12,6 +12,7 @@ from functools import partial
 from typing import Any
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
+from moorings_core.base.name_lists import some
 from moorings_core.config import cidr_checks
 from moorings_core.config.range_record import RECORD, RETIRED, encode, encode_retired
 from moorings_core.kubernetes.api.version_skew import has_agent
@@ -24,7 +25,6 @@ from moorings_core.swaps.directives import Report, Stage
 from moorings_core.swaps.network.pod_probes import remove_probes
 from moorings_core.swaps.network.probe_results import UNPROBED
 from moorings_core.swaps.network.steps import NetworkSteps
-from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.services.steps import delete_probe
 

@@ -5,6 +5,7 @@ from contextlib import suppress
 from functools import partial
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
+from moorings_core.base.name_lists import some
 from moorings_core.client.resources import BACKEND_SWAPS, ENDPOINT_SLICES, SERVICES
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.dns import NAMESPACE, SERVICE_NAME
@@ -15,7 +16,6 @@ from moorings_core.ports.proxy import PROBE_PROXY, PROXY_NAME, SKIPPED_BY
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.directives import Stage, runs_port
 from moorings_core.swaps.network.pod_probes import on_each, remove_probes, require_pods, retried, script_failure
-from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.probing import SKIP_ADVICE
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import Steps

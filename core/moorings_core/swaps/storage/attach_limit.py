@@ -4,13 +4,13 @@ from collections import defaultdict
 from collections.abc import Iterable
 
 from moorings_core.base.component_helpers import pod_references
+from moorings_core.base.component_helpers.csi_volumes import driver_of
 from moorings_core.base.component_helpers.node_removal import pinned_values
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
 from moorings_core.kubernetes.controllers import pods
 from moorings_core.ports.client import Client
 from moorings_core.ports.losses import enumeration
 from moorings_core.ports.objects import Key, Object, key_of, name_of
-from moorings_core.volumes.controllers.moves.preflight import driver_of
 from moorings_core.volumes.planning.cluster_view import listed
 
 from .drift import BoundClaim, bound_claims

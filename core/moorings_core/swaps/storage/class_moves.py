@@ -4,6 +4,8 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 
+from moorings_core.base.name_lists import some
+from moorings_core.base.tasks import in_background
 from moorings_core.base.terminal.plans import counted
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import PODS, VOLUME_MOVES
@@ -11,7 +13,6 @@ from moorings_core.ports import timestamps
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.losses import Waiver
 from moorings_core.ports.objects import Key, Object, annotation_of, key_of, labels_of, name_of, namespace_of, status_of, uid_of
-from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.volumes.controllers.moves.start import is_over, is_queued
 from moorings_core.volumes.planning import moves
@@ -127,10 +128,9 @@ class ClassMoves:
         """Return nothing when moves have ended, or those that are left when none makes progress."""
         uids = {uid_of(move) for move in awaited}
         informer = Informer(self._client, VOLUME_MOVES)
-        following = asyncio.create_task(informer.run())
         progress = None
         since = time.monotonic()
-        try:
+        async with in_background(informer.run()):
             await informer.synced()
             while left := [move for move in informer.items.values() if uid_of(move) in uids and not is_over(move)]:
                 if progress != (progress := [_progress(move) for move in left]):
@@ -140,9 +140,6 @@ class ClassMoves:
                 await self._run.waiting_for(_awaited(left))
                 await asyncio.sleep(POLL_SECONDS)
             return left
-        finally:
-            following.cancel()
-            await asyncio.gather(following, return_exceptions=True)
 
 
 def _is_namespace_gone(error: ApiError) -> bool:

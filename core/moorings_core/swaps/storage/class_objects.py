@@ -4,6 +4,7 @@ from contextlib import suppress
 
 from moorings_core.base.component_helpers import class_secrets
 from moorings_core.base.component_helpers.storage_class import DEFAULT, is_default
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import CSI_DRIVERS, STORAGE_CLASSES
 from moorings_core.config.storage_choice import OF_CLASS
 from moorings_core.kubernetes.api.bootstrap import DEFAULT_CLASS
@@ -18,14 +19,6 @@ FORMER_CLASS = "storage.moorings.dev/former-class"
 """Label of the StorageClass that a swap has kept of the driver before, so that its snapshots can be restored"""
 HELPER_LABELS = {"former": FORMER_CLASS, "next": "storage.moorings.dev/trial-class"}
 """The classes that a swap makes for itself: the suffix of each one's name, and the label that marks it"""
-
-
-async def find(client: Client, resource: Resource, name: str, namespace: str = "") -> Object | None:
-    """Return an object if it exists. Raises ApiError."""
-    try:
-        return await client.get(resource, name, namespace)
-    except NotFound:
-        return None
 
 
 def as_manifest(live: Object | None) -> Object:

@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 
+from moorings_core.base.descriptors import opened
 from moorings_core.base.polling import until_async
 from moorings_core.base.supervise import until
 from moorings_core.config.backend_calls import call_backend, rehearse, run_component
@@ -69,19 +70,13 @@ async def require_access(driver: Driver) -> None:
 
 async def _use(name: str, socket: Path, work: Work) -> None:
     await until_async(lambda: is_listening(socket), START_SECONDS, POLL_SECONDS, TimeoutError)
-    client = CsiClient(socket)
-    try:
+    async with CsiClient(socket) as client:
         await work(await describe_controller(name, client))
-    finally:
-        await client.close()
 
 
 @contextmanager
 def short_name(directory: Path) -> Iterator[Path]:
     """A socket's path has some 100 bytes at most, and a data directory may be longer. Source: unix(7), proc_pid_fd(5)."""
     directory.mkdir(parents=True, exist_ok=True, mode=0o700)
-    descriptor = os.open(directory, os.O_PATH | os.O_DIRECTORY)
-    try:
+    with opened(directory, os.O_PATH | os.O_DIRECTORY) as descriptor:
         yield Path(f"/proc/{os.readlink('/proc/self')}/fd/{descriptor}")
-    finally:
-        os.close(descriptor)

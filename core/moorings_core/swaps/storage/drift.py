@@ -5,8 +5,10 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import NamedTuple
 
+from moorings_core.base.component_helpers.csi_volumes import driver_of
 from moorings_core.base.component_helpers.storage_class import MADE_WITH, class_of, is_default, noted_parameters
 from moorings_core.base.component_helpers.volume_marks import move_of
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import CSI_DRIVERS, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES
 from moorings_core.config.storage_choice import OF_CLASS, OF_CSI_DRIVER
 from moorings_core.kubernetes.api.bootstrap import storage_objects
@@ -16,11 +18,10 @@ from moorings_core.ports.cluster import StorageConfig
 from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object, annotation_of, is_deleting, key_of, name_of
 from moorings_core.swaps.backend_swap import Status
-from moorings_core.volumes.controllers.moves.preflight import driver_of, is_ephemeral
+from moorings_core.volumes.controllers.moves.preflight import is_ephemeral
 from moorings_core.volumes.planning.cluster_view import listed
 from moorings_core.volumes.volume_moves import RETURNED
 
-from .class_objects import find
 from .class_plan import OF_VOLUMES, class_change, differing_fields
 
 

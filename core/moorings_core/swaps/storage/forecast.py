@@ -6,8 +6,10 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
+from moorings_core.base.component_helpers.csi_volumes import driver_of
 from moorings_core.base.component_helpers.snapshot_classes import generated_name, is_generated
 from moorings_core.base.component_helpers.storage_class import asks_for_class, class_of, is_default
+from moorings_core.base.name_lists import some
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, VOLUME_SNAPSHOT_CLASSES, VOLUME_SNAPSHOT_CONTENTS
 from moorings_core.config.backend_calls import call_backend
 from moorings_core.config.parameters import capabilities
@@ -19,8 +21,6 @@ from moorings_core.ports.objects import Object, key_of, name_of
 from moorings_core.ports.parameters import Capability
 from moorings_core.swaps.backend_swap import Spec, SwapFailed, section_of
 from moorings_core.swaps.choice import Choice
-from moorings_core.swaps.node_barrier import some
-from moorings_core.volumes.controllers.moves.preflight import driver_of
 from moorings_core.volumes.planning.cluster_view import listed, read_view
 from moorings_core.volumes.planning.traits import DeclaredTraits
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
+from moorings_core.base.component_helpers.csi_volumes import driver_of
 from moorings_core.base.component_helpers.storage_class import class_of
 from moorings_core.client.resources import PERSISTENT_VOLUMES, STORAGE_CLASSES, VOLUME_SNAPSHOT_CONTENTS
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object, labels_of, name_of
-from moorings_core.volumes.controllers.moves.preflight import driver_of
 from moorings_core.volumes.planning.cluster_view import listed
 
 from .class_objects import FORMER_CLASS

@@ -5,6 +5,8 @@ import json
 from collections.abc import Sequence
 from contextlib import suppress
 
+from moorings_core.base.component_helpers.csi_volumes import driver_of
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import (
     CONFIG_MAPS,
     PERSISTENT_VOLUME_CLAIMS,
@@ -20,11 +22,10 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object, is_deleting, labels_of, name_of, resource_version_of
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.directives import directive_of
-from moorings_core.volumes.controllers.moves.preflight import driver_of
 from moorings_core.volumes.planning.cluster_view import listed
 from moorings_core.volumes.planning.driver_set import DriverSet, running, to_keep
 
-from .class_objects import FORMER_CLASS, delete_exactly, find
+from .class_objects import FORMER_CLASS, delete_exactly
 from .drift import volumes_of
 from .former_classes import StorageInventory
 

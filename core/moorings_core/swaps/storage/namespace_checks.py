@@ -8,15 +8,15 @@ from moorings_core.base.component_helpers.class_secrets import missing_secret_ad
 from moorings_core.base.component_helpers.quota_evaluators import evaluator_of, in_scopes
 from moorings_core.base.component_helpers.resource_lists import ZERO, ResourceList, parse_resources
 from moorings_core.base.component_helpers.volume_marks import MOVE
+from moorings_core.base.name_lists import some
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PODS, RESOURCE_QUOTAS, SECRETS
 from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Key, Object, key_of, name_of, status_of
-from moorings_core.swaps.node_barrier import some
 from moorings_core.volumes.controllers.mover_objects import mover_pod
 from moorings_core.volumes.controllers.moves.preflight import least_size
 from moorings_core.volumes.planning.cluster_view import listed
 
-from .class_objects import find
 from .drift import BoundClaim
 
 CALLS_OF_MOVE = (csi_secrets.PROVISIONER, "controller-publish", "node-stage", "node-publish")

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from moorings_core.base.command_errors import SwapTimeout
 from moorings_core.base.component_helpers.csi_names import CAPACITY_DRIVER
 from moorings_core.base.component_helpers.csi_nodes import capacity_test, drivers_by_node
+from moorings_core.base.name_lists import some
 from moorings_core.base.polling import until_async
 from moorings_core.client.resources import CSI_DRIVERS, CSI_NODES, CSI_STORAGE_CAPACITIES, NODES
 from moorings_core.config.storage_choice import ERROR, Drivers, backend_of, is_cloud_disks
@@ -15,7 +16,6 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.objects import Object, labels_of, name_of
 from moorings_core.ports.simulation import REAL_NODES
 from moorings_core.ports.sites import SITE
-from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.requests import SwapRefused
 from moorings_core.volumes.planning.cluster_view import listed
 from moorings_core.volumes.planning.driver_set import provisioner

@@ -3,6 +3,7 @@
 from dataclasses import asdict
 from datetime import UTC, datetime
 
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import CONFIG_MAPS, CSI_DRIVERS, STORAGE_CLASSES
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.config.passwords import extract_passwords
@@ -14,7 +15,7 @@ from moorings_core.swaps.choice import Choice, config_of
 from moorings_core.volumes.planning.cluster_view import listed
 from moorings_core.volumes.planning.driver_set import provisioner, running
 
-from .class_objects import as_manifest, find
+from .class_objects import as_manifest
 from .swap_plan import Origin
 
 

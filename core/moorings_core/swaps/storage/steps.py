@@ -13,6 +13,7 @@ from dataclasses import replace
 from functools import partial
 
 from moorings_core.base.command_errors import SwapTimeout
+from moorings_core.base.name_lists import some
 from moorings_core.base.terminal.plans import counted
 from moorings_core.client.resources import CSI_DRIVERS
 from moorings_core.config import load_text, with_storage
@@ -22,7 +23,6 @@ from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Section
 from moorings_core.swaps.directives import Stage
 from moorings_core.swaps.health import confirm_health
-from moorings_core.swaps.node_barrier import some
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import CLEANUP_SECONDS, Steps
 from moorings_core.volumes.planning.driver_set import provisioner

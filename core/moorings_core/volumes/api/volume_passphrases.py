@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 
 from moorings_core.base.component_helpers import csi_secrets
+from moorings_core.base.component_helpers.csi_volumes import identity_of
 from moorings_core.base.component_helpers.storage_class import encrypts, noted_parameters
 from moorings_core.client.resources import PERSISTENT_VOLUMES, STORAGE_CLASSES, VOLUME_SNAPSHOT_CONTENTS
 from moorings_core.kubernetes.api.admission.attributes import Attributes
@@ -25,7 +26,7 @@ def note_secret(cluster: ClusterView, a: Attributes) -> None:
     """Annotate a new snapshot with the Secret of its volume."""
     source = _source(a.new)
     for volume in _all(cluster, PERSISTENT_VOLUMES):
-        if _handle(volume) == source and (secret := _secret_of(volume)):
+        if identity_of(volume) == source and (secret := _secret_of(volume)):
             a.new["metadata"]["annotations"] = {**annotations_of(a.new), NEEDS: str(secret)}
 
 
@@ -48,7 +49,7 @@ def _dependents(cluster: ClusterView, secret: Key) -> Iterator[str]:
     for volume in volumes:
         if _secret_of(volume) == secret:
             yield f"PersistentVolume {name_of(volume)}"
-    handles = set(map(_handle, volumes))
+    handles = set(map(identity_of, volumes))
     classes = _all(cluster, STORAGE_CLASSES)
     for content in _all(cluster, VOLUME_SNAPSHOT_CONTENTS):
         if noted := annotation_of(content, NEEDS):
@@ -79,11 +80,6 @@ def _secret_of(volume: Object) -> Key | None:
 
 def _passphrase(secret: Object) -> str:
     return str((secret.get("data") or {}).get(PASSPHRASE) or "")
-
-
-def _handle(volume: Object) -> tuple[str, str]:
-    source = volume["spec"].get("csi") or {}
-    return source.get("driver", ""), source.get("volumeHandle", "")
 
 
 def _source(content: Object) -> tuple[str, str] | None:

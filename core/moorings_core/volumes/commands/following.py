@@ -8,6 +8,7 @@ from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager, suppress
 from fractions import Fraction
 
+from moorings_core.base.tasks import in_background
 from moorings_core.base.terminal.output import Row
 from moorings_core.base.terminal.progress import CLEAR_LINE, say
 from moorings_core.client.resources import EVENTS, PERSISTENT_VOLUME_CLAIMS, VOLUME_MOVES
@@ -114,12 +115,8 @@ async def showing_all(client: Client, labels: str) -> AsyncIterator[None]:
                 await show_changes()
             await asyncio.sleep(max(POLL_SECONDS, min(10 * (time.monotonic() - began), SLOWEST_POLL_SECONDS)))
 
-    showing = asyncio.create_task(keep_showing())
-    try:
+    async with in_background(keep_showing()):
         yield
-    finally:
-        showing.cancel()
-        await asyncio.gather(showing, return_exceptions=True)
     with suppress(ApiError):
         await show_changes()
 

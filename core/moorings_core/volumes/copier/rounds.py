@@ -3,7 +3,8 @@
 import os
 from collections.abc import Callable, Sequence
 
-from moorings_core.kernel import block_devices, filesystems
+from moorings_core.base.descriptors import opened
+from moorings_core.kernel import block_devices
 
 from .changed_blocks import ChangedBlocks
 from .errors import CopyFailed, CopyInterrupted, TargetTooSmall, TargetUnfit
@@ -69,7 +70,7 @@ class Copy:
         return self._tracked[1]
 
     def _copy_device(self, source: str, blocks: ChangedBlocks, *, reads_all: bool) -> None:
-        with filesystems.opened(source) as descriptor:
+        with opened(source) as descriptor:
             size = self._meter.progress.total = os.lseek(descriptor, 0, os.SEEK_END)
             if self._device is None or self._device.size != size:
                 if size > (room := self._target.room()):

@@ -6,6 +6,7 @@ import stat
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 
+from moorings_core.base.descriptors import opened
 from moorings_core.kernel import block_devices, extents, filesystems
 
 from . import ranges, verification
@@ -189,7 +190,7 @@ def _set_mode(file: int | str, mode: int) -> os.stat_result:
     if isinstance(file, int):
         os.chmod(file, mode)
         return os.fstat(file)
-    with filesystems.opened(file, os.O_PATH | os.O_NOFOLLOW) as found:
+    with opened(file, os.O_PATH | os.O_NOFOLLOW) as found:
         if not stat.S_ISLNK(os.fstat(found).st_mode):
             os.chmod(f"/proc/self/fd/{found}", mode)
         return os.fstat(found)

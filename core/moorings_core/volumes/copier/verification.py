@@ -11,6 +11,8 @@ from typing import NamedTuple
 
 from xxhash import xxh3_128_hexdigest as checksum
 
+from moorings_core.base.descriptors import closing_descriptor
+
 from .errors import CopyFailed, shown
 from .port import PIECE
 from .ranges import Range
@@ -58,12 +60,10 @@ def _verify_shares(root: str, shares: Sequence[tuple[str, Sequence[Written]]]) -
 
 
 def _compare(descriptor: int, path: str, pieces: Sequence[Written]) -> None:
-    try:
+    with closing_descriptor(descriptor):
         for piece, found in zip(pieces, checksums(descriptor, [(each.start, each.end) for each in pieces]), strict=True):
             if found != piece.checksum:
                 raise CopyFailed(f"checksum mismatch: the new volume returns different data for {shown(path)} at byte {piece.start}")
-    finally:
-        os.close(descriptor)
 
 
 __all__ = ["Written", "checksum", "checksums", "verify"]

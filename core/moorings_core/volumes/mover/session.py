@@ -12,6 +12,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
 
+from moorings_core.base.tasks import in_background
 from moorings_core.ports.errors import MooringsError, ServerTimeout, ServiceUnavailable, TooManyRequests, reason_of
 from moorings_core.ports.objects import Object, annotation_of, resource_version_of
 from moorings_core.volumes.copier.errors import CopyFailed, TargetFull, TargetUnfit
@@ -124,14 +125,10 @@ class Session(ABC):
         """Stop the pods, with rounds for as long as they take to end, and copy the rest."""
         if not self._is_final():
             return
-        stopping = asyncio.create_task(self._stop_pods())
-        try:
+        async with in_background(self._stop_pods()) as stopping:
             while not (await asyncio.wait([stopping], timeout=SHORT_SECONDS))[0]:
                 await do_round()
             await stopping
-        finally:
-            stopping.cancel()
-            await asyncio.gather(stopping, return_exceptions=True)
         seconds = await do_round(is_final=True, reads_all=bool(self._move.spec.get("readAll", True)))
         await self._say(verifiedAttempt=self._final_attempt, finalRoundMilliseconds=round(seconds * 1000))
 

@@ -5,6 +5,7 @@ import time
 from collections.abc import Sequence
 
 from moorings_core.client import resources
+from moorings_core.client.paging import pages_of
 from moorings_core.kubernetes.api import version_skew
 from moorings_core.kubernetes.controllers.framework import Cache, View
 from moorings_core.ports.client import Client
@@ -68,13 +69,8 @@ async def _visible(client: Client, resource: Resource, namespace: str) -> Sequen
 async def listed(client: Client, resource: Resource, namespace: str = "", *, labels: str = "") -> Sequence[Object]:
     """Return a collection, read in pages. Raises ApiError, NoMoves."""
     try:
-        page = await client.list(resource, namespace, labels=labels, limit=PAGE)
+        return [item async for item in pages_of(client, resource, namespace, labels=labels)]
     except NotFound:
         if resource == resources.VOLUME_MOVES:
             raise NoMoves("this cluster's server can't move volumes: install the chart with moves.enabled=true") from None
         return ()
-    items = list(page.items)
-    while page.continue_:
-        page = await client.list(resource, namespace, labels=labels, limit=PAGE, continue_=page.continue_)
-        items += page.items
-    return items

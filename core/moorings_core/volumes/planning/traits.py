@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Self
 
+from moorings_core.base.component_helpers.csi_volumes import driver_of
 from moorings_core.base.component_helpers.storage_class import noted_parameters
 from moorings_core.client.resources import CONFIG_MAPS
 from moorings_core.config.backend_calls import call_backend
@@ -17,7 +18,6 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Forbidden, NotFound
 from moorings_core.ports.objects import Object
 from moorings_core.ports.volume_traits import VolumeTraits
-from moorings_core.volumes.controllers.moves.preflight import driver_of
 
 from .driver_set import DriverSet, running
 

@@ -9,11 +9,13 @@ import copy
 import re
 from collections.abc import Iterable
 
+from moorings_labs.clouds.gce.interfaces import marked
+
 from . import verbs
 from .addresses import external_address
 from .attachments import attached, detached
 from .call import Call
-from .cloud import GONE, READY, Cloud, fingerprint
+from .cloud import GONE, READY, Cloud
 from .constraints import check_constraints
 from .disk_rules import check_compatible
 from .documents import Json
@@ -83,12 +85,6 @@ def insert(cloud: Cloud, call: Call) -> Json:
         cloud.ready(path)
 
     return cloud.operations.start(call, effect, target=path, undo=lambda: cloud.remove(path), exclusive=True)
-
-
-def marked(value: Json) -> Json:
-    """Return tags or metadata with a fingerprint of their own."""
-    content = {key: item for key, item in value.items() if key != "fingerprint"}
-    return content | {"fingerprint": fingerprint(content)}
 
 
 @on(CHANGED, "instances")

@@ -1,7 +1,8 @@
 """The methods that all collections share: get, insert, patch, update, delete, setLabels."""
 
 import re
-from typing import Any
+
+from moorings_core.base.values.merge_patch import merge_patch
 
 from .call import Call
 from .cloud import Cloud
@@ -51,7 +52,7 @@ def check_labels(labels: Json) -> None:
 def patch(cloud: Cloud, call: Call) -> Json:
     """Change some fields, by the rules of JSON merge patch."""
     before = cloud.require(call.path)
-    return change(cloud, call, before, merge(before, cloud.links.expand(given(cloud, call))))
+    return change(cloud, call, before, merge_patch(before, cloud.links.expand(given(cloud, call))))
 
 
 def update(cloud: Cloud, call: Call) -> Json:
@@ -69,19 +70,6 @@ def server_fields(cloud: Cloud, collection: str) -> set[str]:
 def given(cloud: Cloud, call: Call) -> Json:
     """Return what a client may change: the fields of the server come back from clients that have read the resource, and are ignored."""
     return {key: value for key, value in call.body.items() if key not in server_fields(cloud, call.collection)}
-
-
-def merge(before: Any, change: Any) -> Any:
-    """Return a JSON merge patch applied (RFC 7396)."""
-    if not isinstance(change, dict):
-        return change
-    after = dict(before) if isinstance(before, dict) else {}
-    for key, value in change.items():
-        if value is None:
-            after.pop(key, None)
-        else:
-            after[key] = merge(after.get(key), value)
-    return after
 
 
 def change(cloud: Cloud, call: Call, before: Json, after: Json) -> Json:

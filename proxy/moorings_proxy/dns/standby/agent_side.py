@@ -12,6 +12,7 @@ from pathlib import Path
 
 from moorings_core.base import dns_answers, programs
 from moorings_core.base.component_helpers import dns_standby
+from moorings_core.base.descriptors import short_path
 from moorings_core.base.dns_answers import DnsAnswer
 from moorings_core.base.log import get_logger
 from moorings_core.base.supervise import run_all
@@ -75,7 +76,7 @@ class Standby:
         raise ConnectionError("the process that keeps the DNS sockets has ended")
 
     async def _start_keeper(self, link: socket.socket, sockets: Sequence[socket.socket]) -> None:
-        with socket.socket(socket.AF_UNIX) as listener, dns_standby.short_path(self._directory) as directory:
+        with socket.socket(socket.AF_UNIX) as listener, short_path(self._directory) as directory:
             path = directory / f"{dns_standby.SOCKET}.new"
             path.unlink(missing_ok=True)
             listener.bind(str(path))

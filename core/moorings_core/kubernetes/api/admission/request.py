@@ -1,20 +1,12 @@
 """The `request` of an AdmissionReview, which is also the CEL variable `request`."""
 
+from moorings_core.kubernetes.api.requests.context import user_info
 from moorings_core.ports.objects import Object, Resource
 
 from .attributes import Attributes
 from .matching import Match, namespace_of
 
 OPTIONS = {"CREATE": "CreateOptions", "UPDATE": "UpdateOptions", "DELETE": "DeleteOptions"}
-
-
-def user_info(a: Attributes) -> Object:
-    """Return the UserInfo of a write."""
-    user = a.context.user
-    info: Object = {"username": user.name, "groups": list(user.groups)}
-    if user.uid:
-        info["uid"] = user.uid
-    return info | ({"extra": {k: list(v) for k, v in user.extra.items()}} if user.extra else {})
 
 
 def options_of(a: Attributes) -> Object | None:
@@ -43,7 +35,7 @@ def request_of(a: Attributes, match: Match) -> Object:
         "requestKind": _kind(asked),
         "requestResource": _resource(a.resource),
         "operation": a.operation,
-        "userInfo": user_info(a),
+        "userInfo": user_info(a.context.user),
         "dryRun": a.context.options.dry_run,
     }
     if a.subresource:

@@ -10,6 +10,7 @@ import asyncio
 import ssl
 import time
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import closing
 from typing import Any
 from urllib.parse import parse_qsl, quote, urlencode
 
@@ -292,15 +293,12 @@ class Aggregator:
     async def _ask(self, service: Object, path: str, more: Mapping[str, str]) -> tuple[int, bytes, Mapping[str, str]]:
         try:
             async with asyncio.timeout(CHECK_TIMEOUT):
-                connection = await Connection.open(self._place(service))
-                try:
+                with closing(await Connection.open(self._place(service))) as connection:
                     place = self._place(service)
                     headers = {"Host": f"{place.server_name}:{place.port}", "Accept": "application/json", **more}
                     headers |= dict(remote_headers(User("system:kube-aggregator", ("system:masters",))))
                     response = await connection.exchange("GET", path, headers, b"")
                     return response.status, await response.read(MAX_AGGREGATED_RESPONSE_BYTES), response.headers
-                finally:
-                    connection.close()
         except (OSError, ConnectionBroken, ValueError) as error:
             raise ServiceUnavailable(str(error) or type(error).__name__) from error
 

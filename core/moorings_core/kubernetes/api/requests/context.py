@@ -73,3 +73,11 @@ class Context:
     def annotate(self, key: str, value: str) -> None:
         """Add an audit annotation; the first value of a key stays."""
         self.annotations.setdefault(key, value)
+
+
+def user_info(user: User) -> Object:
+    """Return a user as the UserInfo of reviews and admission requests."""
+    info: Object = {"username": user.name, "groups": list(user.groups)}
+    if user.uid:
+        info["uid"] = user.uid
+    return info | ({"extra": {k: list(v) for k, v in user.extra.items()}} if user.extra else {})

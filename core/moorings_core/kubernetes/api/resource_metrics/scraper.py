@@ -8,6 +8,7 @@ from dataclasses import dataclass
 
 from moorings_core.base.addresses import url_host
 from moorings_core.base.log import get_logger
+from moorings_core.base.tasks import cancel_all
 from moorings_core.base.time_slice import TimeSlice
 from moorings_core.client.transport import Connection, Endpoint
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
@@ -72,9 +73,7 @@ class Scraper:
 
     async def close(self) -> None:
         """End all scrapes and timers."""
-        for task in self._running.values():
-            task.cancel()
-        await asyncio.gather(*self._running.values(), return_exceptions=True)
+        await cancel_all(self._running.values())
         for name in list(self._results):
             self._forget(name)
 

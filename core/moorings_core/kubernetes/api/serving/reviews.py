@@ -15,7 +15,7 @@ from moorings_core.kubernetes.api.authentication import Authenticator
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
 from moorings_core.kubernetes.api.offload import await_on_loop
 from moorings_core.kubernetes.api.requests import status_errors
-from moorings_core.kubernetes.api.requests.context import Context, User
+from moorings_core.kubernetes.api.requests.context import Context, User, user_info
 from moorings_core.kubernetes.api.server_side_apply import update_tracking
 from moorings_core.kubernetes.api.server_side_apply.managed_fields import UPDATE, Manager
 from moorings_core.ports import timestamps
@@ -47,7 +47,7 @@ class Reviews:
         spec = spec_of(body)
         match plural:
             case "selfsubjectreviews":
-                return body | {"status": {"userInfo": _info(user)}}
+                return body | {"status": {"userInfo": user_info(user)}}
             case "selfsubjectaccessreviews":
                 _check_question(spec)
                 return body | {"status": self._answer(user, spec)}
@@ -170,7 +170,7 @@ class Reviews:
             known = await await_on_loop(lambda: self._authenticator.authenticate_token(spec["token"], spec.get("audiences") or ()))
         except TokenRejected as error:
             return {"user": {}, "error": str(error)}
-        return {"authenticated": True, "user": _info(known.user), "audiences": list(known.audiences)}
+        return {"authenticated": True, "user": user_info(known.user), "audiences": list(known.audiences)}
 
 
 def _check_question(spec: Object, *, whose: bool = False, body: Object | None = None, namespace: str = "") -> None:
@@ -230,10 +230,3 @@ def _as_go(attributes: Object | None) -> Object | None:
 def _subject(spec: Object) -> User:
     extra = {key: tuple(values or ()) for key, values in (spec.get("extra") or {}).items()}
     return User(spec.get("user", ""), tuple(spec.get("groups") or ()), spec.get("uid", ""), extra)
-
-
-def _info(user: User) -> Object:
-    info: Object = {"username": user.name, "groups": list(user.groups)}
-    if user.uid:
-        info["uid"] = user.uid
-    return info | ({"extra": {k: list(v) for k, v in user.extra.items()}} if user.extra else {})

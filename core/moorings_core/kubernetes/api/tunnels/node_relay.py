@@ -9,6 +9,7 @@ import socket
 import ssl
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
+from contextlib import closing
 from dataclasses import dataclass, replace
 from functools import partial
 from urllib.parse import quote
@@ -16,6 +17,7 @@ from urllib.parse import quote
 from moorings_core.base.bounded_cache import BoundedCache
 from moorings_core.base.http.message import Request, Response
 from moorings_core.base.log import get_logger
+from moorings_core.base.tasks import cancel_all
 from moorings_core.client import transport
 from moorings_core.client.transport import VALUE, Dial, InvalidRequest, request_head
 from moorings_core.ports.errors import ApiError, BadRequest, NotFound, ServiceUnavailable, reason_of
@@ -234,7 +236,7 @@ async def _read_head(reader: asyncio.StreamReader) -> tuple[int, dict[str, str],
 
 async def _body(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, headers: Mapping[str, str]) -> AsyncIterator[bytes]:
     """Yield a body as it comes, in pieces however long its chunks are. Raises OSError, EOFError, ValueError where it breaks off."""
-    try:
+    with closing(writer):
         if headers.get("transfer-encoding", "").lower() == "chunked":
             while size := int((await reader.readline()).split(b";")[0], 16):
                 async for data in _exactly(reader, size):
@@ -246,8 +248,6 @@ async def _body(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, head
         else:
             while data := await reader.read(CHUNK):
                 yield data
-    finally:
-        writer.close()
 
 
 async def _exactly(reader: asyncio.StreamReader, size: int) -> AsyncIterator[bytes]:
@@ -286,9 +286,7 @@ class _pipe:
         try:
             await copies[1]
         finally:
-            for task in copies:
-                task.cancel()
-            await asyncio.gather(*copies, return_exceptions=True)
+            await cancel_all(copies)
             self._writer.close()
             client.close()
 

@@ -9,6 +9,7 @@ import ipaddress
 import random
 import ssl
 from collections.abc import Mapping
+from contextlib import closing
 from typing import NamedTuple, Protocol
 from urllib.parse import urlsplit
 
@@ -179,11 +180,8 @@ def verifying_context(bundle: str, *, anyone: bool = False) -> ssl.SSLContext:
 
 async def post(endpoint: Endpoint, path: str, body: bytes, headers: Mapping[str, str] | None = None) -> tuple[int, bytes]:
     """Send a JSON document and return (status, response). Raises OSError, TimeoutError, ConnectionBroken, InvalidRequest."""
-    connection = await Connection.open(endpoint)
-    try:
+    with closing(await Connection.open(endpoint)) as connection:
         named = endpoint.server_name or endpoint.host
         given = {"Host": f"{named}:{endpoint.port}", "Content-Type": "application/json", "Accept": "application/json", **(headers or {})}
         response = await connection.exchange("POST", path, given, body)
         return response.status, await response.read(max(MAX_WEBHOOK_RESPONSE_BYTES, MAX_CONVERSION_GROWTH * len(body)))
-    finally:
-        connection.close()

@@ -10,6 +10,7 @@ from moorings_core.base.scheme.field_errors import invalid
 from moorings_core.base.scheme.kinds import Kind
 from moorings_core.base.scheme.schema import Schema, check_types, find_unknown, is_clean
 from moorings_core.base.scheme.validation import to_invalid
+from moorings_core.base.values.merge_patch import merge_patch
 from moorings_core.kubernetes.api.formats.json_body import TOO_DEEP, deep_copy
 from moorings_core.kubernetes.api.patch import (
     KeyMissing,
@@ -17,7 +18,6 @@ from moorings_core.kubernetes.api.patch import (
     PatchError,
     PatchTooLarge,
     json_patch,
-    merge_patch,
     strategic_patch,
 )
 from moorings_core.kubernetes.api.requests import status_errors

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime
 
 from moorings_core.base.component_helpers.csi_names import attachment_name, is_attachment_name, unique_name
+from moorings_core.base.component_helpers.csi_volumes import volume_of
 from moorings_core.base.component_helpers.fencing import fences, is_lost
 from moorings_core.client.resources import (
     CSI_DRIVERS,
@@ -63,7 +64,7 @@ class AttachDetachController:
                 VOLUME_ATTACHMENTS,
                 _volume_of_attachment,
                 {
-                    "volume": lambda a: (_attached_volume(a),),
+                    "volume": lambda a: (volume_of(a),),
                     "node": lambda a: (a["spec"]["nodeName"],),
                     "driver": lambda a: (a["spec"]["attacher"],),
                 },
@@ -140,7 +141,7 @@ def _key(view: View, volume: str, node: str) -> WorkKey:
 def _present(volume: str, view: View, only: str) -> dict[str, Object]:
     """Return a volume's attachments by node. only: one node, "" for all."""
     found = view.by_index(VOLUME_ATTACHMENTS, *(("node", only) if only else ("volume", volume)))
-    return {each["spec"]["nodeName"]: each for each in found if _attached_volume(each) == volume and _is_ours(each)}
+    return {each["spec"]["nodeName"]: each for each in found if volume_of(each) == volume and _is_ours(each)}
 
 
 def _wanted(volume: Object, view: View, only: str) -> dict[str, list[Object]]:
@@ -255,10 +256,6 @@ def _is_ours(attachment: Object) -> bool:
     return is_attachment_name(name_of(attachment))
 
 
-def _attached_volume(attachment: Object) -> str:
-    return str(attachment["spec"]["source"].get("persistentVolumeName") or "")
-
-
 def _itself(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     volume = new or old
     assert volume is not None
@@ -285,7 +282,7 @@ def _volume_of_claim(view: View, old: Object | None, new: Object | None) -> Iter
 def _volume_of_attachment(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     attachment = new or old
     assert attachment is not None
-    yield _key(view, _attached_volume(attachment), attachment["spec"]["nodeName"])
+    yield _key(view, volume_of(attachment), attachment["spec"]["nodeName"])
     yield "", attachment["spec"]["nodeName"], STATUS
 
 
@@ -299,7 +296,7 @@ def _volumes_of_node(view: View, old: Object | None, new: Object | None) -> Iter
     if not has_attachments or (old and new and _of_interest(old) == _of_interest(new)):
         return
     for attachment in view.by_index(VOLUME_ATTACHMENTS, "node", name_of(node)):
-        yield _key(view, _attached_volume(attachment), attachment["spec"]["nodeName"])
+        yield _key(view, volume_of(attachment), attachment["spec"]["nodeName"])
 
 
 def _of_interest(node: Object) -> tuple[object, ...]:
@@ -315,7 +312,7 @@ def _volumes_of_driver(view: View, old: Object | None, new: Object | None) -> It
                 yield "", name_of(volume)
     if new is not None and not _attaches(new) and _attaches(old):
         for attachment in view.by_index(VOLUME_ATTACHMENTS, "driver", name_of(new)):
-            yield _key(view, _attached_volume(attachment), attachment["spec"]["nodeName"])
+            yield _key(view, volume_of(attachment), attachment["spec"]["nodeName"])
 
 
 def _volumes_of_registered(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:

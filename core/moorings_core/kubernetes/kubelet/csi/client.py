@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 
 import grpc
 import grpc.aio
@@ -72,6 +72,12 @@ class CsiClient:
     async def is_listening(self) -> bool:
         """Whether the driver listens on its socket."""
         return await is_listening(self.socket)
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *error: object) -> None:
+        await self.close()
 
     async def close(self) -> None:
         """Close the connection. Calls that are under way end with CsiError."""

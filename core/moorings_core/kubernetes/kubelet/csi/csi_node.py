@@ -7,9 +7,9 @@ affinity of volumes refers to them. Source: kubelet, nodeinfomanager.go (Install
 from collections.abc import Mapping, Sequence
 
 from moorings_core.base.component_helpers.snapshot_classes import SnapshotSupport, support_annotation
+from moorings_core.client.lookup import create_or_get, find
 from moorings_core.client.resources import CSI_NODES, NODES
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import AlreadyExists, NotFound
 from moorings_core.ports.objects import Object, annotation_of, uid_of
 
 
@@ -21,9 +21,8 @@ class CsiNodeWriter:
 
     async def drivers(self) -> Sequence[str]:
         """Return the names of the drivers that CSINode lists. Raises ApiError."""
-        try:
-            known = await self._client.get(CSI_NODES, self._node)
-        except NotFound:
+        known = await find(self._client, CSI_NODES, self._node)
+        if known is None:
             return []
         return [driver["name"] for driver in known["spec"].get("drivers") or ()]
 
@@ -34,10 +33,7 @@ class CsiNodeWriter:
         entry: Object = {"name": driver, "nodeID": node_id, "topologyKeys": sorted(topology)}
         if volume_limit:
             entry["allocatable"] = {"count": volume_limit}
-        try:
-            known = await self._client.get(CSI_NODES, self._node)
-        except NotFound:
-            known = await self._create()
+        known = await find(self._client, CSI_NODES, self._node) or await self._create()
         present = known["spec"].get("drivers") or ()
         if entry in present:
             return
@@ -54,9 +50,8 @@ class CsiNodeWriter:
 
     async def uninstall(self, driver: str) -> None:
         """Remove a driver's entry, if there is one. Raises ApiError."""
-        try:
-            known = await self._client.get(CSI_NODES, self._node)
-        except NotFound:
+        known = await find(self._client, CSI_NODES, self._node)
+        if known is None:
             return
         present = known["spec"].get("drivers") or ()
         others = [d for d in present if d["name"] != driver]
@@ -68,10 +63,7 @@ class CsiNodeWriter:
         owner = {"apiVersion": "v1", "kind": "Node", "name": self._node, "uid": uid_of(node)}
         metadata = {"name": self._node, "ownerReferences": [owner]}
         fresh = {"apiVersion": "storage.k8s.io/v1", "kind": "CSINode", "metadata": metadata, "spec": {"drivers": []}}
-        try:
-            return await self._client.create(CSI_NODES, fresh)
-        except AlreadyExists:
-            return await self._client.get(CSI_NODES, self._node)
+        return await create_or_get(self._client, CSI_NODES, fresh)
 
 
 class KubeletsCsiNode(CsiNodeWriter):

@@ -9,9 +9,9 @@ from collections.abc import Callable, Sequence
 
 from moorings_core.base.component_helpers.csi_names import attachment_name, unique_name
 from moorings_core.base.polling import Attempts
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import NODES, VOLUME_ATTACHMENTS
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import NotFound
 from moorings_core.ports.objects import Object, is_deleting, status_of
 
 from .errors import AttachLimitExceeded, VolumeNotReady
@@ -66,9 +66,8 @@ class NodeAttachments:
 
     async def _status(self, name: str) -> Object:
         """An attachment that is being deleted says `attached` until the disk is gone. Source: upstream's verifyAttachmentStatus."""
-        try:
-            attachment = await self._client.get(VOLUME_ATTACHMENTS, name)
-        except NotFound:
+        attachment = await find(self._client, VOLUME_ATTACHMENTS, name)
+        if attachment is None:
             return {}
         if is_deleting(attachment):
             return {"attachError": {"message": "its VolumeAttachment is being deleted"}}

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import datetime
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
+from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -87,8 +88,7 @@ class Renderer:
 
 async def read(path: Path, options: LogOptions, running: Callable[[], Awaitable[bool]]) -> AsyncIterator[bytes]:
     """Yield a log; with follow until the container has ended and everything was read."""
-    file = await asyncio.to_thread(LogFile, path)
-    try:
+    with closing(await asyncio.to_thread(LogFile, path)) as file:
         left = file.left if options.tail < 0 else await asyncio.to_thread(file.seek_tail, options.tail)
         pieces = _followed(file, running) if options.follow else _present(file, left)
         renderer, pending = Renderer(options), b""
@@ -98,8 +98,6 @@ async def read(path: Path, options: LogOptions, running: Callable[[], Awaitable[
                 yield shown
             if renderer.full:
                 return
-    finally:
-        file.close()
 
 
 async def _present(file: LogFile, left: int) -> AsyncIterator[bytes]:

@@ -6,6 +6,7 @@ port in two bytes, little-endian. Source: the kubelet's portforward over WebSock
 
 import asyncio
 from collections.abc import Sequence
+from contextlib import closing
 from urllib.parse import parse_qsl
 
 from moorings_core.base.http import websocket
@@ -54,10 +55,8 @@ class ForwardSession:
                 up.write(frame)
             for channel in (data, errors):
                 writer.write(websocket.frame(bytes([channel]) + port.to_bytes(2, "little")))
-        try:
+        with closing(up):
             await run_until_first_ends(self._from_client(reader, writer, up), self._from_runtime(up_reader, up, writer))
-        finally:
-            up.close()
 
     async def _from_client(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, up: asyncio.StreamWriter) -> None:
         async for data in websocket_messages(reader, writer):

@@ -8,6 +8,8 @@ import stat
 from contextlib import suppress
 from pathlib import Path
 
+from moorings_core.base.descriptors import closing_descriptor
+
 # What the group may do at least, and that new files are the group's, too.
 FILE = 0o660
 DIRECTORY = 0o2770
@@ -30,12 +32,10 @@ def _give_one(name: str | Path, group: int, place: int | None = None) -> None:
         found = os.open(name, os.O_PATH | os.O_NOFOLLOW | os.O_CLOEXEC, dir_fd=place)
     except FileNotFoundError:
         return  # somebody who shares the volume has removed it
-    try:
+    with closing_descriptor(found):
         mode = os.fstat(found).st_mode
         if stat.S_ISLNK(mode):
             return
         itself = f"/proc/self/fd/{found}"
         os.chown(itself, -1, group)
         os.chmod(itself, stat.S_IMODE(mode) | (DIRECTORY if stat.S_ISDIR(mode) else FILE))
-    finally:
-        os.close(found)

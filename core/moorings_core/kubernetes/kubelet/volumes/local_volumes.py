@@ -9,6 +9,7 @@ import threading
 from pathlib import Path
 
 from moorings_core.base import programs
+from moorings_core.base.descriptors import opened
 from moorings_core.kernel import ext4, filesystems, mounts
 from moorings_core.kernel.oom_score import without_oom_protection
 from moorings_core.ports.objects import Object, name_of
@@ -65,7 +66,7 @@ def grow(volume: Object) -> bool:
     mount = next((m for m in mounts.mount_table() if Path(m.path).parts[-2:] == place), None)
     if mount is None:
         return False
-    with filesystems.opened(source) as device:
+    with opened(source) as device:
         size = os.lseek(device, 0, os.SEEK_END)
     filesystems.grow(mount.path, mount.fs_type, size)
     return True

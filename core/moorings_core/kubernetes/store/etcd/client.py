@@ -15,6 +15,7 @@ import grpc
 import grpc.aio
 from aetcd import rpc
 
+from moorings_core.base.tasks import all_in_background
 from moorings_core.base.text_files import pem
 
 from . import versions
@@ -126,13 +127,8 @@ class EtcdClient:
 
     async def _reached(self) -> None:
         """Wait until a member is connected; on a timeout the request itself reports the reason."""
-        waits = [asyncio.ensure_future(channel.channel_ready()) for channel in self._channels.values()]
-        try:
+        async with all_in_background(channel.channel_ready() for channel in self._channels.values()) as waits:
             await asyncio.wait(waits, timeout=SECONDS, return_when=asyncio.FIRST_COMPLETED)
-        finally:
-            for each in waits:
-                each.cancel()
-            await asyncio.gather(*waits, return_exceptions=True)
 
     def _channel(self, endpoint: str, balancing: tuple[tuple[str, str], ...]) -> grpc.aio.Channel:
         options = (*OPTIONS, *balancing)

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from moorings_core.base.component_helpers.csi_volumes import driver_of
 from moorings_core.base.component_helpers.snapshot_classes import SnapshotSupport, generated_name, is_generated, support_annotation
 from moorings_core.base.component_helpers.storage_class import class_of, restoring_class
 from moorings_core.client.resources import CSI_NODES, STORAGE_CLASSES, VOLUME_GROUP_SNAPSHOT_CLASSES, VOLUME_SNAPSHOT_CLASSES
 from moorings_core.kubernetes.controllers.framework import View
 from moorings_core.ports.objects import Object, annotation_of, name_of
-from moorings_core.volumes.controllers.moves.preflight import driver_of
 
 from .sets import BackupSet
 from .state import TaskState

@@ -6,6 +6,7 @@ from fractions import Fraction
 from typing import NamedTuple
 
 from moorings_core.base.component_helpers.csi_names import CAPACITY_DRIVER
+from moorings_core.base.component_helpers.csi_volumes import driver_of
 from moorings_core.base.component_helpers.node_affinity import is_selected
 from moorings_core.base.component_helpers.pod_references import claims
 from moorings_core.base.component_helpers.storage_class import allows_topology
@@ -30,7 +31,7 @@ from moorings_core.volumes.controllers.pod_rules import Place
 from moorings_core.volumes.volume_moves import READ_ON
 
 from .confinement import Confinement, Need
-from .preflight import Refused, Wanted, check_access_modes, check_pods, driver_of, is_csi, is_ephemeral, source_of, wanted_volume
+from .preflight import Refused, Wanted, check_access_modes, check_pods, is_csi, is_ephemeral, source_of, wanted_volume
 from .switch import IN_PLACE, Switch
 
 BY_CLASS = "class of move"

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from moorings_core.base.component_helpers.csi_volumes import driver_of
 from moorings_core.base.component_helpers.storage_class import class_of
 from moorings_core.base.component_helpers.volume_marks import move_of
 from moorings_core.base.component_helpers.volume_matching import BOUND_BY_CONTROLLER, size
@@ -119,11 +120,6 @@ def must_end_first(pod: Object) -> bool:
 def requested(claim: Object) -> str:
     """Return the size that a claim asks for."""
     return str(claim["spec"]["resources"]["requests"]["storage"])
-
-
-def driver_of(volume: Object) -> str:
-    """Return the CSI driver of a volume, "" for one of another kind."""
-    return str((volume["spec"].get("csi") or {}).get("driver", ""))
 
 
 def is_csi(provisioner: str) -> bool:

@@ -3,6 +3,7 @@
 It is restored into a claim of the move. Whatever goes wrong with it, the move reads the live volume instead.
 """
 
+from moorings_core.base.component_helpers.csi_volumes import driver_of
 from moorings_core.base.component_helpers.snapshot_classes import is_generated
 from moorings_core.base.component_helpers.storage_class import restoring_class
 from moorings_core.base.component_helpers.volume_marks import move_of
@@ -16,7 +17,6 @@ from moorings_core.ports.objects import Object, annotation_of, name_of, status_o
 
 from . import groups
 from .objects import SNAPSHOT, create_claim, metadata
-from .preflight import driver_of
 from .state import MoveState
 
 PATIENCE_SECONDS = 600.0

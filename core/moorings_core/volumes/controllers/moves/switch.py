@@ -5,6 +5,7 @@ There, both volumes are retained and name the claim, and then one write to the c
 
 from collections.abc import Sequence
 
+from moorings_core.base.component_helpers.csi_volumes import driver_of
 from moorings_core.base.component_helpers.volume_marks import HOLD, INCOMING, MOVED_FROM, OUTGOING, ROLE, role_of
 from moorings_core.base.component_helpers.volume_matching import size
 from moorings_core.base.component_helpers.volume_nodes import reaches
@@ -14,7 +15,7 @@ from moorings_core.kubernetes.controllers.volumes.pv_claim_binder import OLD_PRO
 from moorings_core.ports.objects import Object, annotation_of, name_of, uid_of
 from moorings_core.volumes.volume_moves import POLICY
 
-from .preflight import Wanted, driver_of, requested
+from .preflight import Wanted, requested
 from .state import MoveState, patch
 
 

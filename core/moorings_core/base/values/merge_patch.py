@@ -3,7 +3,7 @@
 from typing import Any
 
 
-def apply(document: Any, patch: Any) -> Any:
+def merge_patch(document: Any, patch: Any) -> Any:
     """Return document with patch merged in; null removes, objects merge, everything else replaces."""
     if not isinstance(patch, dict):
         return patch
@@ -12,5 +12,5 @@ def apply(document: Any, patch: Any) -> Any:
         if value is None:
             result.pop(name, None)
         else:
-            result[name] = apply(result.get(name), value)
+            result[name] = merge_patch(result.get(name), value)
     return result
