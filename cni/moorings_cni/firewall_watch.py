@@ -11,13 +11,12 @@ import asyncio
 import re
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from contextlib import closing, suppress
+from contextlib import closing
 from dataclasses import dataclass
-from pathlib import Path
 
 from moorings_core.base import problems
 from moorings_core.base.log import get_logger
-from moorings_core.kernel import nftables
+from moorings_core.kernel import nftables, proc_files
 
 from .nat_rules import INET
 
@@ -120,7 +119,7 @@ class FirewallWatch:
         if (generation := connection.generation()) != self._generation:
             self._chains = list(firewall_chains(nftables.run_sync("list chains")))
             self._generation = generation
-        legacy = [name for name, file in LEGACY_TABLES.items() if _has_filter(file)]
+        legacy = [name for name, file in LEGACY_TABLES.items() if b"filter" in proc_files.read(file).split()]
         wanted = tuple(kind for kind in traffic if legacy or any(hook == kind.hook for hook, _ in self._chains))
         if (wanted, bool(wanted)) != (self._counted, TABLE in connection.tables(INET)):
             nftables.run_sync(table_text(wanted) if wanted else f"add table inet {TABLE}\ndelete table inet {TABLE}")
@@ -143,9 +142,3 @@ class FirewallWatch:
                 self._lost[kind] = (lost + seen, now if seen else last)
         self._counts = counts
         return [kind for kind, (lost, _) in self._lost.items() if lost >= LEAST_LOST]
-
-
-def _has_filter(file: str) -> bool:
-    with suppress(OSError):  # the module is not loaded
-        return "filter" in Path(file).read_text().split()
-    return False

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from ipaddress import ip_address, ip_network
 from typing import Any
 
+from moorings_core.base.values.lenient import accepts
 from moorings_core.config.parameter_types import LABELS, TEXT, TEXTS, flag, mapping, one_of, shaped, whole
 from moorings_core.ports.kinds import PolicyRule
 from moorings_core.ports.needs import Need
@@ -62,11 +63,7 @@ def _secret(value: Any) -> str:
 
 @shaped(TEXT)
 def _address(value: Any) -> str:
-    try:
-        ip_address(str(value))
-    except ValueError:
-        return "expected an IP address"
-    return ""
+    return "" if accepts(ip_address, str(value)) else "expected an IP address"
 
 
 @shaped(TEXTS)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from pathlib import Path
 
+from moorings_core.kernel import proc_files
 from moorings_core.kernel.rtnetlink import connect
 from moorings_labs import layout
 from moorings_labs.cluster import Cluster
@@ -30,7 +31,7 @@ def _of_node(place: layout.Layout, node: str) -> dict[str, int]:
     with connect(f"/run/netns/{place.namespace(node)}") as connection:
         links = len(connection.links())
     mounts = Path(f"/proc/{node_processes.first_process(place, node)}/mounts").read_text()
-    commands = [node_processes.command_line(pid).decode() for pid in cgroups.members(place.cgroup, node)]
+    commands = [proc_files.command_line(pid).decode() for pid in cgroups.members(place.cgroup, node)]
     return {
         "links": links,
         "addresses": allocated_addresses(place, node),

@@ -12,6 +12,7 @@ from moorings_cloud.engine.model import Observed, Resource
 from moorings_cloud.engine.provider import ClusterView
 from moorings_cloud.engine.stacks import StackError
 from moorings_core.base.log import get_logger
+from moorings_core.client.cloud_view import ingress_of
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import SERVICES
@@ -26,7 +27,6 @@ from .services import (
     FINALIZER,
     classes_of,
     has_finalizer,
-    ingress_of,
     is_changed,
     is_ours,
     key_of_stack,

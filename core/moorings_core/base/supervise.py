@@ -8,7 +8,7 @@ import signal
 import time
 from collections.abc import Awaitable, Callable, Coroutine, Hashable, Mapping
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any, Self, TypeVar
 
 from moorings_core.base import problems
 from moorings_core.base.backoff import Backoff
@@ -133,6 +133,12 @@ class ChangingComponents:
         """name: what they are, for logs."""
         self._name = name
         self._tasks: dict[Hashable, asyncio.Task[None]] = {}
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *error: object) -> None:
+        await self.keep({})
 
     async def keep(self, wanted: Mapping[Hashable, Run]) -> None:
         """Supervise those that are wanted; end the others, and return when they have ended."""

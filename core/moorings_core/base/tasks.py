@@ -1,7 +1,7 @@
 """Tasks that end with a block. Unlike in a TaskGroup, a task that fails does not interrupt the block."""
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Collection, Iterable
+from collections.abc import AsyncIterator, Awaitable, Collection, Iterable, Sequence
 from contextlib import asynccontextmanager
 from typing import Any, TypeVar
 
@@ -16,7 +16,7 @@ async def cancel_all(tasks: Collection[asyncio.Future[Any]]) -> None:
 
 
 @asynccontextmanager
-async def all_in_background(work: Iterable[Awaitable[T]]) -> AsyncIterator[list[asyncio.Future[T]]]:
+async def all_in_background(work: Iterable[Awaitable[T]]) -> AsyncIterator[Sequence[asyncio.Future[T]]]:
     """Yield a task for each piece of work. Those that still run after the block are cancelled and awaited."""
     tasks = [asyncio.ensure_future(each) for each in work]
     try:

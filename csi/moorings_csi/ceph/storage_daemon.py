@@ -13,7 +13,7 @@ from functools import partial
 from pathlib import Path
 
 from moorings_core.base.polling import poll
-from moorings_core.kernel import block_devices, loop_devices, mounts, remote_mounts
+from moorings_core.kernel import block_devices, loop_devices, mounts, proc_files, remote_mounts
 from moorings_csi.errors import FailedPrecondition, Unavailable
 
 from .connection import Ceph
@@ -108,11 +108,4 @@ class DaemonMapping:
         if pid:
             with suppress(ProcessLookupError):
                 os.kill(pid, number)
-        return bool(pid and poll(lambda: not _is_alive(pid), END_SECONDS, POLL_SECONDS))
-
-
-def _is_alive(pid: int) -> bool:
-    try:
-        return bool(Path(f"/proc/{pid}/cmdline").read_bytes())
-    except OSError:
-        return False
+        return bool(pid and poll(lambda: not proc_files.command_line(pid), END_SECONDS, POLL_SECONDS))

@@ -11,6 +11,7 @@ from dataclasses import asdict, dataclass
 from functools import partial
 
 from moorings_core.base.supervise import until
+from moorings_core.base.values.lenient import json_object
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
@@ -18,7 +19,7 @@ from moorings_core.client.resources import NODES
 from moorings_core.ports.client import Client
 from moorings_core.ports.disks import Disks, Machine
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object, name_of, spec_of, status_of, uid_of
+from moorings_core.ports.objects import Object, annotation_of, name_of, spec_of, status_of, uid_of
 from moorings_core.ports.sites import MAIN_SITE_NODES
 from moorings_csi.errors import StorageError, Unavailable
 
@@ -52,7 +53,7 @@ class MachineRecorder:
 
     def _is_due(self, node: Object) -> bool:
         subject = _subject(node)
-        return bool(subject["providerID"]) and not subject.items() <= _record(node, self._driver).items()
+        return bool(subject["providerID"]) and not subject.items() <= json_object(annotation_of(node, PREFIX + self._driver)).items()
 
     async def _record(self, name: str) -> None:
         node = self._nodes.get(name)
@@ -101,7 +102,7 @@ class RecordedMachine:
 
 def recorded_machine(node: Object, driver: str) -> Machine | None:
     """Return the machine in a Node's annotation. One of an earlier boot counts: a node must not depend on the cloud's API to start."""
-    record = _record(node, driver)
+    record = json_object(annotation_of(node, PREFIX + driver))
     if record.get("version") != VERSION or record.get("providerID") != _subject(node)["providerID"]:
         return None
     with suppress(KeyError, TypeError, ValueError):
@@ -112,10 +113,3 @@ def recorded_machine(node: Object, driver: str) -> Machine | None:
 def _subject(node: Object) -> Object:
     boot = (status_of(node).get("nodeInfo") or {}).get("bootID", "")
     return {"version": VERSION, "providerID": spec_of(node).get("providerID") or "", "boot": boot}
-
-
-def _record(node: Object, driver: str) -> Object:
-    try:
-        return dict(json.loads(node["metadata"]["annotations"][PREFIX + driver]))
-    except (KeyError, TypeError, ValueError, RecursionError):
-        return {}

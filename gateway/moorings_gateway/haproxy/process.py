@@ -14,6 +14,7 @@ from pathlib import Path
 
 from moorings_core.base import programs
 from moorings_core.base.polling import poll
+from moorings_core.kernel import proc_files
 from moorings_core.kernel.oom_score import without_oom_protection
 from moorings_core.ports.errors import MooringsError
 
@@ -92,10 +93,7 @@ class Process:
         return set(filter(self._is_own, map(int, filter(str.isdecimal, os.listdir("/proc")))))
 
     def _is_own(self, pid: int) -> bool:
-        try:
-            return bytes(self._configuration) in Path(f"/proc/{pid}/cmdline").read_bytes()
-        except OSError:
-            return False
+        return bytes(self._configuration) in proc_files.command_line(pid)
 
     def _listens(self) -> bool:
         """One that is stopping has no sockets to hand over."""

@@ -12,9 +12,11 @@ import subprocess
 import time
 from pathlib import Path
 
+from moorings_core.kernel import proc_files
+from moorings_core.kernel.proc_files import command_line
 from moorings_labs.lab import Lab, LabError
 from moorings_labs.node import node_processes
-from moorings_labs.node.node_processes import command_line, program_of, send
+from moorings_labs.node.node_processes import program_of, send
 
 from . import components
 from .processes import FaultError, process_of, programs, require_running, wait_until
@@ -117,10 +119,7 @@ def _is_traced(pid: int) -> bool:
 
 def _tracer(process: Path) -> int | None:
     """Return the tracer of a process or thread, 0 for none; None if it has ended. Source: proc(5), status."""
-    try:
-        status = (process / "status").read_text()
-    except OSError:
-        return None
+    status = proc_files.read(process / "status").decode(errors="replace")
     found = re.search(r"^TracerPid:\s+(\d+)", status, re.MULTILINE)
     return int(found[1]) if found and "\nState:\tZ" not in status else None
 

@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from moorings_core.kernel import loop_devices, namespaces
+from moorings_core.kernel import loop_devices, namespaces, proc_files
 from moorings_core.kernel.mounts import mount_table
 from moorings_core.kernel.nftables import libnftables as nft
 from moorings_core.kernel.rtnetlink import Connection, connect
@@ -157,10 +157,7 @@ def _is_out_of_sight(loop: loop_devices.Loop) -> bool:
 
 
 def _backing_file(loop: loop_devices.Loop) -> str:
-    try:
-        return (Path("/sys/block") / Path(loop.path).name / "loop/backing_file").read_text().strip()
-    except OSError:
-        return ""  # detached meanwhile
+    return os.fsdecode(proc_files.read(f"/sys/block/{Path(loop.path).name}/loop/backing_file")).strip()
 
 
 def _cgroups() -> Iterator[str]:

@@ -1,9 +1,10 @@
 """Processor architectures of images. Source: the OCI image specification, config.md, which uses Go's names."""
 
-import json
 import platform
 import tarfile
 from typing import IO
+
+from moorings_core.base.values.lenient import json_object
 
 GO_NAMES = {"x86_64": "amd64", "aarch64": "arm64"}
 ALSO_RUNS = {"amd64": "386", "arm64": "arm"}
@@ -29,9 +30,6 @@ def foreign(file: IO[bytes]) -> list[str]:
 
 
 def _of_config(content: bytes) -> str:
-    try:
-        document = json.loads(content)
-    except ValueError:
-        return ""
-    name = str(document.get("architecture") or "").lower() if isinstance(document, dict) and "rootfs" in document else ""
+    document = json_object(content)
+    name = str(document.get("architecture") or "").lower() if "rootfs" in document else ""
     return GO_NAMES.get(name, name)

@@ -12,6 +12,7 @@ from pathlib import Path
 from moorings_core.base import programs
 from moorings_core.base.polling import poll
 from moorings_core.clusters.restarts import code_stamp
+from moorings_core.kernel import proc_files
 
 from .directions import Counters
 from .ends import LinkError
@@ -67,16 +68,9 @@ def stop(directory: Path) -> None:
     if process := pid(directory):
         with suppress(ProcessLookupError):
             os.kill(process, signal.SIGKILL)
-        if not poll(lambda: not _is_alive(process), TIMEOUT_SECONDS, POLL_SECONDS):
+        if not poll(lambda: not proc_files.start_time(process), TIMEOUT_SECONDS, POLL_SECONDS):
             raise LinkError(f"the relay that shapes links, process {process}, does not exit")
     (directory / SOCKET).unlink(missing_ok=True)
-
-
-def _is_alive(process: int) -> bool:
-    try:
-        return Path(f"/proc/{process}/stat").read_text().rpartition(")")[2].split()[0] not in "ZX"
-    except OSError:
-        return False
 
 
 def _socket() -> socket.socket:

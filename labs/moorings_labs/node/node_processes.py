@@ -13,6 +13,8 @@ from pathlib import Path
 from moorings_core.base import atomic_files
 from moorings_core.base.polling import Attempts
 from moorings_core.clusters.restarts import code_stamp
+from moorings_core.kernel import proc_files
+from moorings_core.kernel.proc_files import command_line, start_time
 from moorings_labs.host import cgroups, process_tree, volume_loops
 from moorings_labs.layout import Layout
 from moorings_labs.rootless import mode as rootless
@@ -49,7 +51,7 @@ def members(layout: Layout, node: str) -> list[int]:
 def _unblock(layout: Layout, node: str, first: int = 0) -> None:
     """Let the killed processes of a node end that are frozen, or wait for a FUSE server."""
     cgroups.thaw_containers(layout.cgroup, node)
-    orphans = map(int, _read(f"/proc/{first}/task/{first}/children").split())  # those of `moorings exec` are outside the cgroup
+    orphans = map(int, proc_files.read(f"/proc/{first}/task/{first}/children").split())  # those of `moorings exec` are outside the cgroup
     fuse_connections.abort([*cgroups.members(layout.cgroup, node), *orphans], layout.node_root(node))
 
 
@@ -83,7 +85,7 @@ def start_beside_nodes(
 
 def write_pid(layout: Layout, node: str, pid: int) -> None:
     """Record the process that holds a node."""
-    atomic_files.write(_pid_file(layout, node), f"{pid} {_start_time(pid)}".encode())
+    atomic_files.write(_pid_file(layout, node), f"{pid} {start_time(pid)}".encode())
 
 
 def pid_of(layout: Layout, node: str) -> int:
@@ -92,12 +94,12 @@ def pid_of(layout: Layout, node: str) -> int:
         pid, _, started = _pid_file(layout, node).read_text().partition(" ")
     except (FileNotFoundError, NotADirectoryError):
         return 0
-    return int(pid) if _start_time(int(pid)) == started.strip() != "" else 0
+    return int(pid) if start_time(int(pid)) == started.strip() != "" else 0
 
 
 def identity(pid: int) -> str:
     """Return a text that names a process and no later one with its id; "" if there is none."""
-    started = _start_time(pid)
+    started = start_time(pid)
     return started and f"{pid} {started}"
 
 
@@ -112,7 +114,7 @@ def first_process(layout: Layout, node: str) -> int:
     holder = pid_of(layout, node)
     if not holder:
         return 0
-    listed = _read(f"/proc/{holder}/task/{holder}/children").split()
+    listed = proc_files.read(f"/proc/{holder}/task/{holder}/children").split()
     return int(listed[0]) if listed else 0
 
 
@@ -141,33 +143,24 @@ def _mark_of(program: str) -> re.Pattern[bytes]:
 def _children(pid: int) -> list[int]:
     """Those of all its threads: a bare machine's service manager starts programs in several."""
     with suppress(OSError):  # it has ended
-        return [int(child) for thread in os.listdir(f"/proc/{pid}/task") for child in _read(f"/proc/{pid}/task/{thread}/children").split()]
+        return [
+            int(child)
+            for thread in os.listdir(f"/proc/{pid}/task")
+            for child in proc_files.read(f"/proc/{pid}/task/{thread}/children").split()
+        ]
     return []
 
 
 def is_listening(layout: Layout, node: str, program: str, port: int) -> bool:
     """Whether a program runs and its node listens on a TCP port, whatever faults its links have. Source: proc_net(5); 0A is LISTEN."""
     pid = program_of(layout, node, program)
-    sockets = (line.split() for table in ("tcp", "tcp6") for line in _read(f"/proc/{pid}/net/{table}").splitlines())
+    sockets = (line.split() for table in ("tcp", "tcp6") for line in proc_files.read(f"/proc/{pid}/net/{table}").splitlines())
     return any(fields[1].endswith(b":%04X" % port) and fields[3] == b"0A" for fields in sockets)
-
-
-def command_line(pid: int | None) -> bytes:
-    """Return the arguments of a process, each ended by a NUL; nothing if it has ended."""
-    return _read(f"/proc/{pid}/cmdline")
 
 
 def environment(pid: int) -> list[bytes]:
     """Return the NAME=VALUE entries with which a process was started."""
-    return _read(f"/proc/{pid}/environ").split(b"\0")
-
-
-def _read(file: str) -> bytes:
-    """Return a file of a process, nothing if that has ended."""
-    try:
-        return Path(file).read_bytes()
-    except OSError:
-        return b""
+    return proc_files.read(f"/proc/{pid}/environ").split(b"\0")
 
 
 async def power_off(layout: Layout, node: str) -> None:
@@ -192,7 +185,7 @@ async def _kill(layout: Layout, node: str, together: int) -> None:
     cgroups.thaw(layout.cgroup, node)  # frozen processes of cgroup v1 do not end
     thawed, patience = time.monotonic(), max(together / 10, 1)
     async with asyncio.timeout(KILL_SECONDS * together):
-        while _start_time(first) or pid_of(layout, node):
+        while start_time(first) or pid_of(layout, node):
             if time.monotonic() > thawed + THAW_SECONDS * patience:  # PID 1 does not end before its frozen children
                 await asyncio.to_thread(_unblock, layout, node, first)
                 thawed = time.monotonic()
@@ -214,15 +207,6 @@ async def kill_alone(layout: Layout, name: str) -> None:
 def _pid_file(layout: Layout, node: str) -> Path:
     beside_disk = layout.disk_directory(node)
     return (beside_disk if beside_disk.exists() else layout.node_root(node)) / "pid"
-
-
-def _start_time(pid: int) -> str:
-    """Return when a process started, "" when there is none or it is a zombie: an id alone may have been reused."""
-    try:
-        fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    except OSError:
-        return ""
-    return "" if fields[0] in ("Z", "X") or pid == 0 else fields[19]
 
 
 def send(pid: int | None, number: signal.Signals = signal.SIGKILL) -> None:

@@ -11,6 +11,7 @@ import pytest
 
 from moorings_core.base import patience
 from moorings_core.base.polling import poll
+from moorings_core.kernel import proc_files
 from moorings_labs import layout
 from moorings_labs.cluster import run
 from moorings_labs.host import leak_check
@@ -137,7 +138,7 @@ def test_an_ended_search_leaves_nothing(project, number):
 
     def leftovers():
         pids = [int(entry) for entry in os.listdir("/proc") if entry.isdecimal()]
-        processes = [node_processes.command_line(pid) for pid in pids if mark.encode() in node_processes.environment(pid)]
+        processes = [proc_files.command_line(pid) for pid in pids if mark.encode() in node_processes.environment(pid)]
         return processes + [resource for resource in leak_check.read() if resource.lab == place.id]
 
     if number != signal.SIGKILL:

@@ -9,11 +9,12 @@ from pathlib import Path
 import pytest
 
 from moorings_core.base.descriptors import opened
+from moorings_core.kernel.proc_files import command_line
 from moorings_core.kubernetes.cri import shared_shim
 from moorings_core.ports.cluster import UNCROWDED_NODES
 from moorings_core.ports.runtime import SHIM_GROUP
 from moorings_labs.host import cgroups
-from moorings_labs.node.node_processes import command_line, first_process, program_of
+from moorings_labs.node.node_processes import first_process, program_of
 from moorings_labs.pytest_plugin import temporary_lab
 
 from . import places

@@ -5,6 +5,7 @@ Source: core/v1 NodeSelector; upstream's component-helpers/scheduling.
 
 from collections.abc import Mapping
 
+from moorings_core.base.values.lenient import whole_number
 from moorings_core.ports.objects import Object, labels_of, name_of
 
 
@@ -51,7 +52,4 @@ def _holds(expression: Object, labels: Mapping[str, str]) -> bool:
 
 
 def _number(text: str) -> float:
-    try:
-        return int(text)
-    except ValueError:
-        return float("nan")
+    return whole_number(text, float("nan"))

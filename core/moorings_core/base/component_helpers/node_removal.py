@@ -8,6 +8,7 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from moorings_core.base.scheme.selectors import from_label_selector
+from moorings_core.base.values.lenient import json_object
 from moorings_core.ports.conditions import is_ready
 from moorings_core.ports.losses import Loss, LossKind, NodeNeed, ObjectName, Waiver, enumeration
 from moorings_core.ports.objects import Key, Object, annotation_of, annotations_of, is_deleting, key_of, labels_of, name_of, status_of
@@ -301,10 +302,7 @@ def _node_affinity(pod: Object) -> Object:
 
 
 def _topology_values(content: Object) -> set[str]:
-    try:
-        return set(json.loads(annotation_of(content, SNAPSHOT_TOPOLOGY)).values())
-    except (ValueError, AttributeError, TypeError):  # absent, or edited
-        return set()
+    return set(map(str, json_object(annotation_of(content, SNAPSHOT_TOPOLOGY)).values()))
 
 
 def _owner_uid(pod: Object) -> str:

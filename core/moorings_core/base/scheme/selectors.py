@@ -239,3 +239,11 @@ def _compare(value: str, operator: str, bound: str) -> bool:
         return int(value) > int(bound) if operator == "Gt" else int(value) < int(bound)
     except ValueError:
         return False
+
+
+def budget_selector(budget: Object) -> LabelSelector:
+    """Return the selector of a PodDisruptionBudget. An invalid one selects no pod."""
+    try:
+        return from_label_selector(budget["spec"].get("selector"))
+    except ValueError:
+        return LabelSelector(nothing=True)

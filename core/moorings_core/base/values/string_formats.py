@@ -6,9 +6,11 @@ import datetime
 import ipaddress
 import re
 from collections.abc import Callable
+from functools import partial
 from urllib.parse import urlsplit
 
 from . import names
+from .lenient import accepts
 
 _TIME = re.compile(r"([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](.[0-9]+)?(z|[+-][0-9]{2}:[0-9]{2})")
 _BYTE = re.compile(r"([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=|[A-Za-z0-9+/]{4})")
@@ -19,24 +21,13 @@ _MAC = re.compile(r"(?i)([0-9a-f]{2}[:-]){5}[0-9a-f]{2}|([0-9a-f]{4}\.){2}[0-9a-
 _EMAIL = re.compile(r"[^@\s]+@[^@\s]+")
 
 
-def _parses(parse: Callable[[str], object]) -> Callable[[str], bool]:
-    def test(text: str) -> bool:
-        try:
-            parse(text)
-        except ValueError:
-            return False
-        return True
-
-    return test
-
-
 def _date(text: str) -> object:
     if not re.fullmatch(r"[0-9]{4}-[0-9]{2}-[0-9]{2}", text):
         raise ValueError(text)
     return datetime.date.fromisoformat(text)
 
 
-_is_date = _parses(_date)
+_is_date = partial(accepts, _date)
 
 
 def _is_moment(text: str) -> bool:
@@ -70,10 +61,10 @@ FORMATS: dict[str, Callable[[str], bool]] = {
     "date": _is_date,
     "duration": _matches(_DURATION),
     "byte": _matches(_BYTE),
-    "ipv4": _parses(ipaddress.IPv4Address),
-    "ipv6": _parses(ipaddress.IPv6Address),
-    "cidr": _parses(_network),
-    "uri": _parses(_uri),
+    "ipv4": partial(accepts, ipaddress.IPv4Address),
+    "ipv6": partial(accepts, ipaddress.IPv6Address),
+    "cidr": partial(accepts, _network),
+    "uri": partial(accepts, _uri),
     "uuid": _matches(_UUID),
     "uuid3": _uuid(3),
     "uuid4": _uuid(4),

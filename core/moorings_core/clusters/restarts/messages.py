@@ -8,6 +8,7 @@ import json
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 
+from moorings_core.base.values.lenient import json_object
 from moorings_core.ports.objects import Object, annotations_of
 
 CHECK = "moorings.dev/settings-check"
@@ -66,13 +67,13 @@ def encode(message: Check | Restart | Report) -> str:
 
 def check_of(config_map: Object) -> Check | None:
     """Return the request for a check; one that can't be read counts as absent."""
-    tree = _decode(annotations_of(config_map).get(CHECK))
+    tree = json_object(annotations_of(config_map).get(CHECK))
     return Check(_text(tree, "id"), str(tree.get("settings", ""))) if tree.get("id") else None
 
 
 def restart_of(config_map: Object) -> Restart | None:
     """Return the request for a restart; one that can't be read counts as absent."""
-    tree = _decode(annotations_of(config_map).get(RESTART))
+    tree = json_object(annotations_of(config_map).get(RESTART))
     if not tree.get("id"):
         return None
     return Restart(_text(tree, "id"), _text(tree, "process"), _texts(tree, "kept"), _text(tree, "title"), bool(tree.get("was_ready")))
@@ -80,16 +81,9 @@ def restart_of(config_map: Object) -> Restart | None:
 
 def report_of(value: str | None) -> Report:
     """Return a report, of which a node may have written anything."""
-    tree = _decode(value)
+    tree = json_object(value)
     texts = {name: _text(tree, name) for name in ("checked", "objection", "restarted", "error", "problems")}
     return Report(outdated=_texts(tree, "outdated"), troubles=_texts(tree, "troubles"), evictions=_texts(tree, "evictions"), **texts)
-
-
-def _decode(value: str | None) -> Object:
-    try:
-        return dict(json.loads(value or "{}"))
-    except (TypeError, ValueError, RecursionError):
-        return {}
 
 
 def _text(tree: Object, name: str) -> str:

@@ -17,6 +17,7 @@ from typing import Any
 from moorings_core.base import release
 from moorings_core.base.log import get_logger
 from moorings_core.base.polling import is_set_within
+from moorings_core.base.values.lenient import json_object
 from moorings_core.client.resources import API_SERVER_LEASES, LEASES
 from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
@@ -117,9 +118,7 @@ def address_of(lease: Object) -> str:
 
 def status_of(lease: Object) -> dict[str, Any]:
     """Return a server's status."""
-    with suppress(LookupError, TypeError, ValueError):
-        return UNREPORTED | dict(json.loads(lease["metadata"]["annotations"][STATUS]))
-    return UNREPORTED
+    return UNREPORTED | json_object(annotation_of(lease, STATUS))
 
 
 def is_live(lease: Object, now: float) -> bool:

@@ -7,6 +7,7 @@ from datetime import datetime
 from itertools import chain
 
 from moorings_core.base.backoff import Backoff
+from moorings_core.base.values.lenient import whole_number
 from moorings_core.client.resources import NODES
 from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, annotations_of, is_deleting, name_of, spec_of
@@ -174,7 +175,4 @@ def max_surge(owner: Object, nodes: int) -> int:
 
 def _failures(pod: Object) -> int:
     """Return how many pods have failed before this one. Its node and its namespace's users can write any text there."""
-    try:
-        return max(int(annotations_of(pod).get(FAILURES, 0)), 0)
-    except ValueError:
-        return 0
+    return max(whole_number(annotations_of(pod).get(FAILURES), 0), 0)

@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 
 import orjson
 
+from moorings_core.base.values.lenient import whole_number
 from moorings_core.client.resources import DEPLOYMENTS, REPLICA_SETS
 from moorings_core.ports import timestamps
 from moorings_core.ports.client import Patch, Update
@@ -50,10 +51,7 @@ def same_template(one: Object, other: Object) -> bool:
 
 def number(obj: Object) -> int:
     """Return the revision of a set, 0 for none."""
-    try:
-        return int(annotations_of(obj).get(REVISION, 0))
-    except ValueError:
-        return 0
+    return whole_number(annotations_of(obj).get(REVISION), 0)
 
 
 def renumber(deployment: Object, sets: ReplicaSets) -> list[Intent]:

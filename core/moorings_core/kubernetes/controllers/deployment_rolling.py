@@ -11,6 +11,7 @@ import math
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
+from moorings_core.base.values.lenient import whole_number
 from moorings_core.ports import timestamps
 from moorings_core.ports.objects import Object, annotations_of
 
@@ -197,10 +198,7 @@ def _is_saturated(deployment: Object, each: SizedReplicaSet) -> bool:
 
 
 def _noted(each: SizedReplicaSet, annotation: str) -> int | None:
-    try:
-        return int(annotations_of(each.obj)[annotation])
-    except (KeyError, ValueError):
-        return None
+    return whole_number(annotations_of(each.obj).get(annotation), None)
 
 
 def _fenceposts(deployment: Object) -> tuple[int, int]:

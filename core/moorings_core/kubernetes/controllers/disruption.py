@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 
 from moorings_core.base.scheme.kinds import Scheme
-from moorings_core.base.scheme.selectors import LabelSelector, from_label_selector
+from moorings_core.base.scheme.selectors import budget_selector, from_label_selector
 from moorings_core.client.resources import POD_DISRUPTION_BUDGETS, PODS
 from moorings_core.ports import conditions, timestamps
 from moorings_core.ports.objects import Key, Object, Resource, condition_of, is_deleting, key_of, labels_of, namespace_of, status_of
@@ -192,14 +192,7 @@ def _budgets_of_custom_owner(view: View, old: Object | None, new: Object | None)
 
 
 def _selecting(view: View, namespace: str, labels: Mapping[str, str]) -> Iterable[WorkKey]:
-    return selected_pods.selecting(view, POD_DISRUPTION_BUDGETS, "namespace", _selector, namespace, labels)
-
-
-def _selector(budget: Object) -> LabelSelector:
-    try:
-        return from_label_selector(budget["spec"].get("selector"))
-    except ValueError:
-        return LabelSelector(nothing=True)
+    return selected_pods.selecting(view, POD_DISRUPTION_BUDGETS, "namespace", budget_selector, namespace, labels)
 
 
 class StaleDisruptions:

@@ -10,6 +10,7 @@ from typing import Any
 from sortedcontainers import SortedList
 
 from moorings_core.base.scheme.selectors import LabelSelector
+from moorings_core.base.values.lenient import whole_number
 from moorings_core.ports.objects import Object, annotations_of, condition_of, finalizers_of, is_deleting, labels_of, name_of, uid_of
 
 from . import job_policies, pods
@@ -156,10 +157,7 @@ def is_tracked(pod: Object) -> bool:
 
 def index_of(pod: Object) -> int | None:
     """Return the completion index that a pod stands for, or None."""
-    try:
-        return int(annotations_of(pod)[INDEX])
-    except (KeyError, ValueError):
-        return None
+    return whole_number(annotations_of(pod).get(INDEX), None)
 
 
 def finish_time(pod: Object) -> str:

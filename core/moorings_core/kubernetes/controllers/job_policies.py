@@ -7,6 +7,7 @@ from collections.abc import Mapping
 
 from moorings_core.base.component_helpers.pod_failure_policy import FAILURES
 from moorings_core.base.component_helpers.pod_failure_policy import verdict as verdict
+from moorings_core.base.values.lenient import whole_number
 from moorings_core.ports.objects import Object, annotations_of
 
 from .intervals import Intervals
@@ -50,7 +51,4 @@ def enough(job: Object, done: Intervals, parse: Mapping[str, Intervals]) -> str:
 
 
 def _number(pod: Object, annotation: str) -> int:
-    try:
-        return int(annotations_of(pod).get(annotation, 0))
-    except ValueError:
-        return 0
+    return whole_number(annotations_of(pod).get(annotation), 0)

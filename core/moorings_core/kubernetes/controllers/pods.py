@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from datetime import datetime
 
+from moorings_core.base.values.lenient import whole_number
 from moorings_core.ports import timestamps
 from moorings_core.ports.conditions import is_ready as is_ready
 from moorings_core.ports.objects import Object, annotations_of, condition_of, is_deleting, namespace_of
@@ -106,7 +107,4 @@ def _magnitude(seconds: float) -> int:
 
 
 def _deletion_cost(pod: Object) -> int:
-    try:
-        return int(annotations_of(pod).get(DELETION_COST, 0))
-    except ValueError:
-        return 0
+    return whole_number(annotations_of(pod).get(DELETION_COST), 0)

@@ -11,6 +11,8 @@ from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
+from moorings_core.base.values.lenient import accepts
+
 RESULTS = Path("/var/lib/cni/results")
 """Its files are named NETWORK-SANDBOX-INTERFACE"""
 WRITE_SECONDS = 2.0
@@ -37,15 +39,7 @@ def _remove_damaged(files: Iterable[Path]) -> list[Path]:
     removed = []
     for file in files:
         with suppress(OSError):  # the caller reports the runtime's error
-            if not _is_json(file.read_bytes()):
+            if not accepts(json.loads, file.read_bytes()):
                 file.unlink()
                 removed.append(file)
     return removed
-
-
-def _is_json(content: bytes) -> bool:
-    try:
-        json.loads(content)
-    except ValueError:
-        return False
-    return True

@@ -6,6 +6,7 @@ from functools import cache
 from pathlib import Path
 
 from moorings_core.base.protos import cri_pb2 as cri
+from moorings_core.base.values.lenient import json_object, whole_number
 from moorings_core.ports.runtime import CniDirectories, ContainerSpec, Namespaces, Resources, SandboxSpec, Security
 
 MODES = {"pod": cri.POD, "container": cri.CONTAINER, "node": cri.NODE, "target": cri.TARGET}
@@ -57,10 +58,7 @@ def has_cdi(name: str, version: str, configuration: str) -> bool:
     release = tuple(map(int, re.findall(r"\d+", version)[:3]))
     if name != "containerd":
         return name == "cri-o" and release >= (1, 28)
-    try:
-        return release >= (1, 7, 2) and bool(json.loads(configuration or "{}").get("enableCDI", release >= (2, 4)))
-    except ValueError:
-        return False
+    return release >= (1, 7, 2) and bool(json_object(configuration).get("enableCDI", release >= (2, 4)))
 
 
 def cni_network(info: str) -> str:
@@ -89,18 +87,12 @@ def sandbox_image(info: str) -> str:
 
     Source: containerd, cri/server/sandbox_status.go (SandboxInfo); CRI-O, server/sandbox_status.go.
     """
-    try:
-        return str(json.loads(info or "{}").get("image") or "")
-    except (ValueError, AttributeError):
-        return ""  # another runtime's, in words of its own
+    return str(json_object(info).get("image") or "")
 
 
 def sandbox_pid(info: str) -> int:
     """Return the id of a sandbox's own process, from the same status as `sandbox_image`; 0 where nothing is said."""
-    try:
-        return int(json.loads(info or "{}").get("pid") or 0)
-    except (ValueError, AttributeError, TypeError):
-        return 0  # another runtime's, in words of its own
+    return whole_number(str(json_object(info).get("pid")), 0)
 
 
 def sandbox_config(spec: SandboxSpec) -> cri.PodSandboxConfig:

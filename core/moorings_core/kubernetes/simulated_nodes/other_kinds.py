@@ -36,14 +36,11 @@ class OtherKinds:
 
     async def run(self) -> None:
         """Work until cancelled."""
-        running = ChangingComponents("stages of a kind")
-        try:
+        async with ChangingComponents("stages of a kind") as running:
             while True:
                 self._changed.clear()
                 await running.keep(dict(self._wanted()))
                 await self._changed.wait()
-        finally:
-            await running.keep({})
 
     def _wanted(self) -> Iterator[tuple[Hashable, Run]]:
         for lifecycle in self._lifecycles:

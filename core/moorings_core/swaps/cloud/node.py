@@ -27,8 +27,7 @@ class NodeClouds:
 
     async def run(self) -> None:
         """Serve until cancelled."""
-        components = ChangingComponents("cloud")
-        try:
+        async with ChangingComponents("cloud") as components:
             async with SwapFollower(self._context.client, "cloud", self._context.name) as follower:
                 while True:
                     assignment = await follower.assignment()
@@ -36,8 +35,6 @@ class NodeClouds:
                         await components.keep(self._wanted(read_choice(follower.config_map), assignment))
                         await self._report(follower, assignment)
                     await follower.changed.wait()
-        finally:
-            await components.keep({})
 
     def _wanted(self, choice: CloudChoice, assignment: Assignment) -> dict[Hashable, Run]:
         """A component keeps running when its cloud begins to be left, so that its addresses stay announced."""

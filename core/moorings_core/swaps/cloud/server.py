@@ -47,8 +47,7 @@ class ServerClouds:
 
     async def run(self) -> None:
         """Serve until cancelled."""
-        components = ChangingComponents("cloud")
-        try:
+        async with ChangingComponents("cloud") as components:
             async with SwapFollower(self._client, "cloud") as cloud, SwapFollower(self._client, "network") as network:
                 while True:
                     assignment = await cloud.assignment()
@@ -56,8 +55,6 @@ class ServerClouds:
                     if not cloud.changed.is_set():  # otherwise the annotations are newer than the assignment
                         await components.keep(self._wanted(cloud.config_map, assignment, pod_network))
                     await cloud.changed.wait()  # both followers share one watch
-        finally:
-            await components.keep({})
 
     def _network(self, assignment: Assignment) -> NetworkConfig:
         """Return the pod network; during its swap, the side that needs the cloud's routes."""

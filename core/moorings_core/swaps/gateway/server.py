@@ -28,16 +28,12 @@ class GatewaySwap:
 
     async def run(self) -> None:
         """Serve until cancelled."""
-        components = ChangingComponents("gateway")
-        try:
-            async with SwapFollower(self.trusted, "gateway") as follower:
-                while True:
-                    assignment = await follower.assignment()
-                    key = json.dumps([assignment.active.to_json(), standby_parameters(assignment)], sort_keys=True, default=str)
-                    await components.keep({key: partial(self._serve, assignment)})
-                    await follower.changed.wait()
-        finally:
-            await components.keep({})
+        async with ChangingComponents("gateway") as components, SwapFollower(self.trusted, "gateway") as follower:
+            while True:
+                assignment = await follower.assignment()
+                key = json.dumps([assignment.active.to_json(), standby_parameters(assignment)], sort_keys=True, default=str)
+                await components.keep({key: partial(self._serve, assignment)})
+                await follower.changed.wait()
 
     async def _serve(self, assignment: Assignment) -> None:
         choice = assignment.active

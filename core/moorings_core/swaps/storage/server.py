@@ -59,20 +59,16 @@ class ServerStorage:
 
     async def run(self) -> None:
         """Serve until cancelled."""
-        components = ChangingComponents("storage")
-        try:
-            async with SwapFollower(self._client, "storage") as follower:
-                while True:
-                    await follower.changed.wait()
-                    follower.changed.clear()
-                    if follower.config_map is None:
-                        continue
-                    try:
-                        await components.keep(await self._wanted(follower.config_map))
-                    except (ConfigError, YAMLError, KeyError) as error:
-                        log.warning("the cluster's configuration is invalid, storage stays as it is", error=str(error))
-        finally:
-            await components.keep({})
+        async with ChangingComponents("storage") as components, SwapFollower(self._client, "storage") as follower:
+            while True:
+                await follower.changed.wait()
+                follower.changed.clear()
+                if follower.config_map is None:
+                    continue
+                try:
+                    await components.keep(await self._wanted(follower.config_map))
+                except (ConfigError, YAMLError, KeyError) as error:
+                    log.warning("the cluster's configuration is invalid, storage stays as it is", error=str(error))
 
     async def _wanted(self, config_map: Object) -> dict[Hashable, Run]:
         stored = await stored_config(self._client, config_map)

@@ -22,15 +22,12 @@ class MoverPods:
 
     async def run(self) -> None:
         """Serve until cancelled."""
-        movers = ChangingComponents("volume mover")
-        try:
+        async with ChangingComponents("volume mover") as movers:
             while True:
                 self._changed.clear()
                 pods = [(uid, "deletionTimestamp" in pod["metadata"], pod) for uid, pod in self._pods.items()]
                 await movers.keep({(uid, ends): partial(self._run, pod, ends=ends) for uid, ends, pod in pods})
                 await self._changed.wait()
-        finally:
-            await movers.keep({})
 
     def _pod_changed(self, old: Object | None, new: Object | None) -> None:
         if old is not None and self._pods.pop(uid_of(old), None) is not None:

@@ -32,14 +32,11 @@ class PausedPods:
     async def run(self) -> None:
         """Serve until cancelled."""
         await asyncio.to_thread(self._thaw_leftovers)
-        running = ChangingComponents("pod pause")
-        try:
+        async with ChangingComponents("pod pause") as running:
             while True:
                 self._changed.clear()
                 await running.keep({pause: pause.run for pause in self._pauses.values()})
                 await self._changed.wait()
-        finally:
-            await running.keep({})
 
     def _thaw_leftovers(self) -> None:
         """Thaw the pods of an agent that was killed together with its guards."""

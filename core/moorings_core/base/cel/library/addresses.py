@@ -3,6 +3,8 @@
 import ipaddress
 from typing import Any
 
+from moorings_core.base.values.lenient import accepts
+
 from .declare import CIDR, IP, box, function, method, type_of, unbox
 
 Address = ipaddress.IPv4Address | ipaddress.IPv6Address
@@ -26,14 +28,6 @@ def _network(text: str) -> Interface:
     return ipaddress.ip_interface(text)
 
 
-def _is(parse: Any, text: str) -> bool:
-    try:
-        parse(text)
-    except ValueError:
-        return False
-    return True
-
-
 @function("ip", "string", gives=IP)
 def _ip(text: str) -> Any:
     return box(IP, str(_address(text)))
@@ -41,7 +35,7 @@ def _ip(text: str) -> Any:
 
 @function("isIP", "string", gives="bool")
 def _is_ip(text: str) -> bool:
-    return _is(_address, text)
+    return accepts(_address, text)
 
 
 @function("ip.isCanonical", "string", gives="bool")
@@ -92,7 +86,7 @@ def _cidr(text: str) -> Any:
 
 @function("isCIDR", "string", gives="bool")
 def _is_cidr(text: str) -> bool:
-    return _is(_network, text)
+    return accepts(_network, text)
 
 
 @method("containsIP", CIDR, "string", gives="bool")

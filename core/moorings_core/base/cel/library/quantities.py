@@ -7,6 +7,7 @@ once, over anything.
 from fractions import Fraction
 from typing import Any
 
+from moorings_core.base.values.lenient import accepts
 from moorings_core.base.values.quantity import parse
 
 from .declare import ANY, QUANTITY, SEMVER, box, function, method, type_of, unbox
@@ -39,11 +40,7 @@ def _quantity(text: str) -> Any:
 
 @function("isQuantity", "string", gives="bool")
 def _is_quantity(text: str) -> bool:
-    try:
-        parse(text)
-    except ValueError:
-        return False
-    return True
+    return accepts(parse, text)
 
 
 @function("sign", QUANTITY, gives="int")

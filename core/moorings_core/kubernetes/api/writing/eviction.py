@@ -7,7 +7,7 @@ from functools import cached_property
 
 from moorings_core.base.scheme.kinds import Kind
 from moorings_core.base.scheme.label_index import BySelector
-from moorings_core.base.scheme.selectors import LabelSelector, from_label_selector
+from moorings_core.base.scheme.selectors import budget_selector
 from moorings_core.client.resources import PODS
 from moorings_core.kubernetes.api.cache.collection import Change, Collection
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache, put_record
@@ -51,7 +51,7 @@ class BudgetIndex:
     def _of(self, namespace: str) -> BySelector:
         if namespace in self._namespaces:
             return self._namespaces[namespace]
-        index = BySelector(_selector)
+        index = BySelector(budget_selector)
         for stored in self._budgets.select(namespace):
             index.add(stored.object)
             self._namespaces[namespace] = index
@@ -67,13 +67,6 @@ class BudgetIndex:
             index.add(change.new.object)
         elif next(self._budgets.select(change.key.namespace), None) is None:
             del self._namespaces[change.key.namespace]
-
-
-def _selector(budget: Object) -> LabelSelector:
-    try:
-        return from_label_selector(budget["spec"].get("selector"))
-    except ValueError:
-        return LabelSelector(nothing=True)
 
 
 class Evictions:

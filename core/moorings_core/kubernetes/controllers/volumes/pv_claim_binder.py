@@ -23,6 +23,7 @@ from moorings_core.base.component_helpers.volume_matching import (
     mismatch,
     reservation,
 )
+from moorings_core.base.values.lenient import accepts
 from moorings_core.base.values.quantity import parse
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
 from moorings_core.kubernetes.controllers.framework import PendingEvent
@@ -208,11 +209,7 @@ def _bound_status(claim: Object, volume: Object) -> list[Write]:
 def _usable(volume: Object) -> str:
     """Return the size of a volume as a claim that it is bound to has it."""
     before = annotations_of(volume).get(BEFORE_RESIZE, "")
-    try:
-        parse(before)
-    except ValueError:
-        return str(volume["spec"]["capacity"]["storage"])
-    return str(before)
+    return before if accepts(parse, before) else str(volume["spec"]["capacity"]["storage"])
 
 
 def _release(volume: Object) -> Step:

@@ -4,7 +4,6 @@ Source: restic's doc/075_scripting.rst (exit codes, JSON messages) and internal/
 15 minutes and reports each attempt on stderr.
 """
 
-import json
 import os
 import re
 import selectors
@@ -17,6 +16,7 @@ from pathlib import Path
 
 from moorings_core.base import programs
 from moorings_core.base.limits import MAX_RESTIC_LINE_BYTES
+from moorings_core.base.values.lenient import json_object
 from moorings_core.ports.objects import Object
 from moorings_core.volumes.copier.errors import CopyInterrupted
 from moorings_core.volumes.volume_backups import AWS_ENDPOINT, COPIED_RESTIC, RECENT_RESTIC, RELAY_USER, is_directory
@@ -183,7 +183,7 @@ class Restic:
 
     def _complain(self, call: Call, line: bytes, outage_start: float | None) -> float | None:
         """Take a line of stderr, and return since when requests have been failing."""
-        message = _json(line)
+        message = json_object(line)
         text = str(message.get("message") or (message.get("error") or {}).get("message") or line.decode(errors="replace"))
         if RECOVERED in text:
             return None
@@ -236,15 +236,7 @@ def _take_output(call: Call, lines: Sequence[bytes]) -> None:
     for line in lines:
         call.last_line = line
         if call.on_message:
-            message = _json(line)
+            message = json_object(line)
             if message.get("message_type") == "summary":
                 call.summary = message
             call.on_message(message)
-
-
-def _json(line: bytes) -> Object:
-    try:
-        message = json.loads(line)
-    except ValueError:
-        return {}
-    return message if isinstance(message, dict) else {}
