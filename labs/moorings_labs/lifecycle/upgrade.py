@@ -2,11 +2,12 @@
 
 import asyncio
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 
 from moorings_core.base import patience
 from moorings_core.base.polling import Attempts
-from moorings_core.base.terminal.progress import step
+from moorings_core.base.terminal.progress import say, step
 from moorings_core.clusters.restarts import code_stamp
 from moorings_core.config.cidr_checks import AGENT_PORT
 from moorings_core.kubernetes.store import active_store
@@ -118,5 +119,16 @@ async def _restart(lab: Lab, program: Program, timeout: float) -> None:
         await program_restart.restart(lab.layout, program.node, program.name, timeout, program.is_listening)
         await api_readiness.wait(lab, [program.node], timeout)
     else:
-        async with agent_upgrade.supervised(lab, program.node, timeout):
-            await program_restart.restart(lab.layout, program.node, program.name, timeout, program.is_listening)
+        restart = asyncio.create_task(_restart_agent(lab, program, timeout))
+        try:
+            await asyncio.shield(restart)
+        except asyncio.CancelledError:
+            say(f"waiting for the agent of {program.node}, so that its pods are not evicted; interrupt again to stop at once")
+            with suppress(LabError):
+                await restart
+            raise
+
+
+async def _restart_agent(lab: Lab, program: Program, timeout: float) -> None:
+    async with agent_upgrade.supervised(lab, program.node, timeout):
+        await program_restart.restart(lab.layout, program.node, program.name, timeout, program.is_listening)

@@ -4,6 +4,7 @@ import os
 import re
 import signal
 import socket
+import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -100,6 +101,25 @@ def test_a_nodes_lease_is_renewed_while_its_agent_is_away(tmp_path):
             finally:
                 os.kill(agent, signal.SIGCONT)
         assert "node-1: restarting" in upgrade.result()
+
+
+def test_an_interrupted_up_renews_the_lease_until_the_agent_is_back(tmp_path):
+    with lab_of_release(tmp_path, LAB) as lab:
+        restart(lab, tmp_path, "server", NEW)
+        agent = pid_of(lab, "node-1")
+        with subprocess.Popen([*release.command(NEW), "up", "--no-merge", lab.name], stderr=subprocess.PIPE, text=True) as upgrade:
+            os.kill(agent, signal.SIGSTOP)
+            try:
+                lab.wait_for("the agent is told to end", lambda: is_pending(agent, signal.SIGTERM), 100)
+                upgrade.terminate()
+                for _ in range(3):
+                    last = renewed(lab)
+                    lab.wait_for("a renewal", lambda last=last: renewed(lab) != last)
+            finally:
+                os.kill(agent, signal.SIGCONT)
+            assert "waiting for the agent of node-1" in upgrade.communicate()[1]
+        assert upgrade.returncode == 130
+        assert runs_from(lab, "node-1", NEW)
 
 
 def is_pending(pid, number):
