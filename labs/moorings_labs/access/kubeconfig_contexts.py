@@ -20,6 +20,7 @@ import yaml
 from moorings_core.base import atomic_files
 from moorings_core.base.polling import Attempts
 from moorings_core.base.terminal.progress import say
+from moorings_core.base.text_files import UnreadableText, read_text
 from moorings_core.ports.errors import MooringsError
 from moorings_labs import layout as layouts
 from moorings_labs.layout import Layout
@@ -150,13 +151,13 @@ def _change(place: KubeconfigTarget, edit: Edit) -> None:
         try:
             path = Path(os.path.realpath(place.path))  # a link stays one
             with _locked(Path(place.path)):
-                text = path.read_text() if path.exists() else ""
+                text = read_text(path) if path.exists() else ""
                 changed = edit(text)
                 if changed != text:
                     _write(path, changed.encode())
-        except (OSError, UnicodeDecodeError) as error:
-            raise NotMerged(getattr(error, "strerror", None) or str(error)) from error
-        except BadKubeconfig as error:
+        except OSError as error:
+            raise NotMerged(error.strerror or str(error)) from error
+        except (BadKubeconfig, UnreadableText) as error:
             raise NotMerged(str(error)) from error
 
 

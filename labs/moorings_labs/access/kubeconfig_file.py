@@ -22,10 +22,11 @@ class BadKubeconfig(MooringsError):
 def merged(text: str, own: str, name: str, *, switch: bool = False) -> str:
     """Return a kubeconfig with the entries of another one that has one context, all under `name`.
 
-    The context becomes the current one where it was not there, or with switch. Raises BadKubeconfig.
+    The context becomes the current one where it was not there, or with switch. One that was there keeps its namespace.
+    Raises BadKubeconfig.
     """
     tree, added = _tree(text), _tree(own)
-    known = _entry(_items(tree, "contexts"), name) is not None
+    known = _entry(_items(tree, "contexts"), name)
     for field in LISTS:
         entry = _items(added, field).value[0]
         _set(entry, "name", name)
@@ -40,6 +41,8 @@ def merged(text: str, own: str, name: str, *, switch: bool = False) -> str:
     if isinstance(context, yaml.MappingNode):
         _set(context, "cluster", name)
         _set(context, "user", name)
+        if known and (namespace := _field(_field(known, "context") or known, "namespace")):
+            _set(context, "namespace", namespace)
     for field, value in (("apiVersion", "v1"), ("kind", "Config")):
         if _field(tree, field) is None:
             _set(tree, field, value)

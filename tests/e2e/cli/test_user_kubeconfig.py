@@ -80,6 +80,33 @@ def test_up_adds_the_context_and_down_removes_it(lab, tmp_path):
     assert file.stat().st_mode & 0o777 == 0o640
 
 
+def test_a_second_up_keeps_the_namespace_of_the_context(lab, tmp_path):
+    file = tmp_path / "config"
+    kubeconfig_contexts.add(lab, [place_of(file)])
+    run([KUBECTL, "config", "set-context", "--current", "--namespace", "shop", "--kubeconfig", str(file)])
+    kubeconfig_contexts.add(lab, [place_of(file)])
+    assert view(file)["contexts"][0]["context"] == {"cluster": "moorings-demo", "user": "moorings-demo", "namespace": "shop"}
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_a_file_from_windows_gets_and_loses_the_context(lab, tmp_path, encoding):
+    file = tmp_path / "config"
+    file.write_text(MINE, encoding, newline="\r\n")
+    assert kubeconfig_contexts.add(lab, [place_of(file)]) == {}
+    assert names(view(file), "contexts") == ["moorings-demo", "prod"]
+    file.write_text(file.read_text(), encoding, newline="\r\n")
+    assert kubeconfig_contexts.remove(lab) == {}
+    assert names(view(file), "contexts") == ["prod"]
+
+
+def test_a_file_of_another_encoding_stays_and_its_line_is_named(lab, tmp_path):
+    file = tmp_path / "config"
+    file.write_text(f"\n# café\n{MINE}", "latin-1")
+    before = file.read_bytes()
+    assert "config:2: this line has characters that are not UTF-8" in kubeconfig_contexts.add(lab, [place_of(file)])[str(file)]
+    assert file.read_bytes() == before
+
+
 def test_a_current_context_goes_with_its_lab_as_with_kind(lab, tmp_path):
     file = tmp_path / "new" / "config"
     kubeconfig_contexts.add(lab, [place_of(file)])
