@@ -8,6 +8,7 @@ from __future__ import annotations
 import functools
 from collections.abc import Callable
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 import click
@@ -53,7 +54,7 @@ def with_cluster_options(verb: Verb) -> Verb:
             raise click.UsageError("--context is empty: `kubectl config get-contexts` lists the contexts")
         cluster = ChosenCluster(
             lab=options.pop("name"),
-            kubeconfig_file=options.pop("kubeconfig"),
+            kubeconfig_file=_rereadable(options.pop("kubeconfig")),
             context=options.pop("context"),
             namespace_flag=options.pop("namespace_flag", None),
             all_namespaces=options.pop("every_namespace", False),
@@ -62,6 +63,15 @@ def with_cluster_options(verb: Verb) -> Verb:
         return verb(*words, cluster=cluster.with_lab(lab), **options)
 
     return _NAME(_KUBECONFIG(_CONTEXT(called)))
+
+
+def _rereadable(kubeconfig: Path | None) -> Path | None:
+    """Replace a pipe, as in `--kubeconfig <(COMMAND)`, with a copy in memory: commands read their kubeconfig several times."""
+    if kubeconfig is None or not kubeconfig.is_fifo():
+        return kubeconfig
+    from moorings_core.kernel.anonymous_files import anonymous_file
+
+    return Path(click.get_current_context().with_resource(anonymous_file("kubeconfig", kubeconfig.read_bytes())))
 
 
 def with_cluster(verb: Verb) -> Verb:

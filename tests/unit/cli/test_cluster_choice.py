@@ -5,6 +5,7 @@ test_two_clusters.py holds every command to the rule.
 
 import base64
 import json
+import os
 from pathlib import Path
 
 import click
@@ -84,6 +85,15 @@ def chosen_for(text, *arguments):
 )
 def test_flags_go_before_the_environment_and_that_before_the_default(words, kubeconfig, lab, expected):
     assert chosen(words, kubeconfig, lab) == expected
+
+
+@pytest.mark.parametrize(("words", "expected"), [("", "shop"), ("--context hosts", "https://127.0.0.1:3")])
+def test_a_kubeconfig_may_be_a_pipe(words, expected):
+    reader, writer = os.pipe()
+    with open(writer, "wb") as file:
+        file.write(Path("to-shop").read_bytes())
+    with open(reader, "rb"):
+        assert chosen(f"--kubeconfig /dev/fd/{reader} {words}") == expected
 
 
 @pytest.mark.parametrize(("words", "kubeconfig"), [("", "broken"), ("--context typo", "to-shop"), ("--context ''", "to-shop")])
