@@ -15,7 +15,7 @@ from moorings_core.kubernetes.api.requests.context import Guard, User
 from moorings_core.kubernetes.api.rest_storage import RestStorage
 from moorings_core.ports.client import Create, Delete, ObjectList, Patch, PatchType, Propagation, Update, WatchEvent, Write
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Object, Resource, key_of
+from moorings_core.ports.objects import AnyObject, Object, Resource, key_of
 
 REVIEWS = ("authentication.k8s.io", "authorization.k8s.io")
 CREATED = ("", "binding", "eviction")
@@ -63,17 +63,17 @@ class UserClient:
             async for event in events:
                 yield event._replace(object=_own(event.object))
 
-    async def create(self, resource: Resource, obj: Object, *, subresource: str = "", name: str = "") -> Object:
+    async def create(self, resource: Resource, obj: AnyObject, *, subresource: str = "", name: str = "") -> Object:
         """Create an object. A CustomResourceDefinition is served on return."""
-        self._check_write(Create(resource, obj, subresource, name))
+        self._check_write(Create(resource, dict(obj), subresource, name))
         created = _own(await self._client.create(resource, obj, subresource=subresource, name=name))
         if self._definitions and resource == CUSTOM_RESOURCE_DEFINITIONS:
             await wait_for_definition(self._definitions, key_of(created).name)
         return created
 
-    async def update(self, resource: Resource, obj: Object, *, subresource: str = "") -> Object:
+    async def update(self, resource: Resource, obj: AnyObject, *, subresource: str = "") -> Object:
         """Replace an object."""
-        self._check_write(Update(resource, obj, subresource))
+        self._check_write(Update(resource, dict(obj), subresource))
         return _own(await self._client.update(resource, obj, subresource=subresource))
 
     async def patch(

@@ -17,7 +17,7 @@ import orjson
 
 from moorings_core.ports.client import Client, ObjectList, Patch, PatchType, WatchEvent, Write
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Object, Resource, annotations_of, status_of
+from moorings_core.ports.objects import AnyObject, Object, Resource, annotations_of, status_of
 
 from .editing import only_for, retry_on_conflict
 from .resources import SERVICES
@@ -96,11 +96,11 @@ class CloudView:
                 else:
                     yield event._replace(object=await self._delivered(event.object, is_deleted=event.type == "DELETED"))
 
-    async def create(self, resource: Resource, obj: Object, *, subresource: str = "", name: str = "") -> Object:
+    async def create(self, resource: Resource, obj: AnyObject, *, subresource: str = "", name: str = "") -> Object:
         """Create an object."""
         return await self._client.create(resource, obj, subresource=subresource, name=name)
 
-    async def update(self, resource: Resource, obj: Object, *, subresource: str = "") -> Object:
+    async def update(self, resource: Resource, obj: AnyObject, *, subresource: str = "") -> Object:
         """Replace an object. A Service keeps what this cloud does not see of it."""
         if resource != SERVICES:
             return await self._client.update(resource, obj, subresource=subresource)

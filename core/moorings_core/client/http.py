@@ -34,7 +34,7 @@ from moorings_core.ports.client import (
     Write,
 )
 from moorings_core.ports.errors import ApiError, BadRequest, ServerTimeout, ServiceUnavailable
-from moorings_core.ports.objects import Object, Resource, namespace_of
+from moorings_core.ports.objects import AnyObject, Object, Resource, namespace_of
 
 from . import kubeconfig
 from .kubeconfig import Credentials
@@ -154,7 +154,7 @@ class HttpClient:
                         raise ApiError.from_status(event["object"])
                     yield WatchEvent(event["type"], event["object"], len(line))
 
-    async def create(self, resource: Resource, obj: Object, *, subresource: str = "", name: str = "") -> Object:
+    async def create(self, resource: Resource, obj: AnyObject, *, subresource: str = "", name: str = "") -> Object:
         """Create and return an object. Raises AlreadyExists, Invalid, Forbidden."""
         namespace = obj.get("metadata", {}).get("namespace", "")
         return await self._call("POST", resource.path(namespace, quote(name), subresource), body=obj)
@@ -163,7 +163,7 @@ class HttpClient:
         """Do as `create`, but store nothing."""
         return await self._call("POST", resource.path(namespace_of(obj)), {"dryRun": "All"}, obj)
 
-    async def update(self, resource: Resource, obj: Object, *, subresource: str = "") -> Object:
+    async def update(self, resource: Resource, obj: AnyObject, *, subresource: str = "") -> Object:
         """Replace and return an object. Raises NotFound, Conflict, Invalid."""
         metadata = obj["metadata"]
         path = resource.path(metadata.get("namespace", ""), quote(metadata["name"]), subresource)

@@ -5,5 +5,5 @@ There is one module for each interface that the standard library lacks. The main
     networks       rtnetlink, nftables, wireguard, conntrack, ipvs, bpf; wiring builds whole networks of namespaces
     packets        packet_socket, packet_ring, nflog, nfqueue
     storage        mounts, loop_devices, block_devices, device_mapper, filesystems, btrfs, block_trace
-    processes      namespaces, cgroup_tree, thread_view, io_limits, oom_score
+    processes      namespaces, cgroup_tree, thread_view, io_limits, oom_score, proc_files
 """

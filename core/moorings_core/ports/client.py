@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Literal, NamedTuple, Protocol
 
 from .errors import ApiError
-from .objects import Object, Resource
+from .objects import AnyObject, Object, Resource
 
 PatchType = Literal["json", "merge", "strategic", "apply"]
 """The format of a patch: JSON Patch, JSON Merge Patch, strategic merge patch or server-side apply."""
@@ -190,7 +190,7 @@ class Client(Protocol):
             Expired: The server's history no longer goes back to `since`.
         """
 
-    async def create(self, resource: Resource, obj: Object, *, subresource: str = "", name: str = "") -> Object:
+    async def create(self, resource: Resource, obj: AnyObject, *, subresource: str = "", name: str = "") -> Object:
         """Create an object, and return it as stored.
 
         Args:
@@ -205,7 +205,7 @@ class Client(Protocol):
             Forbidden: The caller lacks permission, or admission refuses the object.
         """
 
-    async def update(self, resource: Resource, obj: Object, *, subresource: str = "") -> Object:
+    async def update(self, resource: Resource, obj: AnyObject, *, subresource: str = "") -> Object:
         """Replace an object, or a subresource such as "status", and return it as stored.
 
         Args:

@@ -51,4 +51,4 @@ def _require_chosen(default: str) -> None:
             return
     except (KubeconfigError, click.UsageError):
         pass  # their advice names flags that `down` lacks
-    raise click.UsageError(f"your current cluster is not the default lab: name the lab to delete, as in `moorings down {default}`")
+    raise click.UsageError(f"your current cluster is not the default lab {default!r}: run `moorings down LAB`; `moorings list` shows labs")

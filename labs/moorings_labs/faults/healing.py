@@ -37,7 +37,7 @@ def heal_named(lab: Lab, text: str, namespace: str, kinds: Collection[str], time
             return _names_pods(fault, _reference(text, namespace)) if target.type == "pods" else _names(fault, names)
 
         if target.type == "pods" and not any(map(is_meant, records.history(lab))):
-            advice = f"give it as `moorings fault list {lab.state.name}` shows it, or give the ID"
+            advice = f"give -n and the target as `moorings fault list {lab.state.name} -o wide` shows them, or give the ID"
             raise NoSuchFault(f"no fault has the target {text!r} in the namespace {_reference(text, namespace).namespace}: {advice}")
         faults = injection.heal(lab, lambda fault: _is_of(fault, kinds) and is_meant(fault))
         injection.wait_until_healed(lab, faults, timeout)

@@ -74,7 +74,7 @@ def test_a_bare_name_never_means_a_pod_of_another_namespace(lab):
     fault = lab.moorings("fault", "freeze", "web", "-n", "kube-public", check=False)
     command = lab.moorings("exec", "web", "-n", "kube-public", "--", "true", check=False)
     assert (fault.returncode, command.returncode) == (4, 4), fault.stderr + command.stderr
-    assert fetches(lab, "web")
+    assert lab.moorings("exec", "-n", "default", "web", "--", "hostname").stdout.strip() == "web"
 
 
 def test_healing_a_target_leaves_the_faults_of_other_namespaces(lab):

@@ -24,7 +24,7 @@ from moorings_core.kubernetes.api.writing.committer import Pending
 from moorings_core.kubernetes.api.writing.pod_replicas import Precedent
 from moorings_core.ports.client import Create, Delete, ObjectList, Patch, PatchType, Propagation, Update, WatchEvent, Write
 from moorings_core.ports.errors import ApiError, ServiceUnavailable
-from moorings_core.ports.objects import Key, Object, Resource, key_of, namespace_of
+from moorings_core.ports.objects import AnyObject, Key, Object, Resource, key_of, namespace_of
 from moorings_core.ports.store import PreconditionFailed, StoreUnavailable
 
 log = get_logger(__name__)
@@ -68,8 +68,9 @@ class LocalClient:
             size = len(event.change.new.value) if event.change is not None and event.change.new is not None else 0
             yield WatchEvent(event.type, to_served_version(resource, event.object) if converted else event.object, size)
 
-    async def create(self, resource: Resource, obj: Object, *, subresource: str = "", name: str = "") -> Object:
+    async def create(self, resource: Resource, obj: AnyObject, *, subresource: str = "", name: str = "") -> Object:
         """Create an object."""
+        obj = dict(obj)
         namespace = obj.get("metadata", {}).get("namespace", "")
         if subresource:
             return await self._core.create_subresource(resource, Key(namespace, name), subresource, obj, self._context())
@@ -82,8 +83,9 @@ class LocalClient:
         context = self._context(WriteOptions(field_validation="Ignore", dry_run=True))
         return await self._core.writer.create(self._core.kind(resource), namespace_of(obj), deep_copy(obj), context)
 
-    async def update(self, resource: Resource, obj: Object, *, subresource: str = "") -> Object:
+    async def update(self, resource: Resource, obj: AnyObject, *, subresource: str = "") -> Object:
         """Replace an object, or its scale."""
+        obj = dict(obj)
         if subresource == "scale":
             return await self._core.update_scale(resource, key_of(obj), lambda scale: obj, self._context())
         key = key_of(obj)

@@ -27,14 +27,13 @@ class NodeClouds:
 
     async def run(self) -> None:
         """Serve until cancelled."""
-        async with ChangingComponents("cloud") as components:
-            async with SwapFollower(self._context.client, "cloud", self._context.name) as follower:
-                while True:
-                    assignment = await follower.assignment()
-                    if not follower.changed.is_set():  # otherwise the annotations are newer than the assignment
-                        await components.keep(self._wanted(read_choice(follower.config_map), assignment))
-                        await self._report(follower, assignment)
-                    await follower.changed.wait()
+        async with ChangingComponents("cloud") as components, SwapFollower(self._context.client, "cloud", self._context.name) as follower:
+            while True:
+                assignment = await follower.assignment()
+                if not follower.changed.is_set():  # otherwise the annotations are newer than the assignment
+                    await components.keep(self._wanted(read_choice(follower.config_map), assignment))
+                    await self._report(follower, assignment)
+                await follower.changed.wait()
 
     def _wanted(self, choice: CloudChoice, assignment: Assignment) -> dict[Hashable, Run]:
         """A component keeps running when its cloud begins to be left, so that its addresses stay announced."""

@@ -47,14 +47,17 @@ class ServerClouds:
 
     async def run(self) -> None:
         """Serve until cancelled."""
-        async with ChangingComponents("cloud") as components:
-            async with SwapFollower(self._client, "cloud") as cloud, SwapFollower(self._client, "network") as network:
-                while True:
-                    assignment = await cloud.assignment()
-                    pod_network = self._network(await network.assignment())
-                    if not cloud.changed.is_set():  # otherwise the annotations are newer than the assignment
-                        await components.keep(self._wanted(cloud.config_map, assignment, pod_network))
-                    await cloud.changed.wait()  # both followers share one watch
+        async with (
+            ChangingComponents("cloud") as components,
+            SwapFollower(self._client, "cloud") as cloud,
+            SwapFollower(self._client, "network") as network,
+        ):
+            while True:
+                assignment = await cloud.assignment()
+                pod_network = self._network(await network.assignment())
+                if not cloud.changed.is_set():  # otherwise the annotations are newer than the assignment
+                    await components.keep(self._wanted(cloud.config_map, assignment, pod_network))
+                await cloud.changed.wait()  # both followers share one watch
 
     def _network(self, assignment: Assignment) -> NetworkConfig:
         """Return the pod network; during its swap, the side that needs the cloud's routes."""
