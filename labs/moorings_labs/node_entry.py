@@ -28,8 +28,8 @@ def entry_for(lab: Lab, device: str, words: Sequence[str], environment: Mapping[
         return Entry(enter, command, dict(environment))
     plan = lab.plan(device)
     if plan.platform:
-        from .like import client
+        from .node import platform_commands
 
-        words, environment = client.prepare_command(plan, words, environment)
+        words, environment = platform_commands.prepare_command(plan, words, environment)
     command = [*clocks.command_prefix(lab, device), *words]
     return Entry(node_namespaces.enter(lab.layout, device), command, node_settings.with_proxy(lab, environment))

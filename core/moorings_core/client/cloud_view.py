@@ -28,7 +28,7 @@ LEFT = "moorings.dev/cloud-left"
 """Annotation of a Service: the names of the clouds that give it up, separated by commas"""
 
 
-def ingress_of(service: Object) -> list[Object]:
+def ingress_of(service: AnyObject) -> list[Object]:
     """Return status.loadBalancer.ingress."""
     return list((status_of(service).get("loadBalancer") or {}).get("ingress") or ())
 

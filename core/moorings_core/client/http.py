@@ -157,7 +157,7 @@ class HttpClient:
     async def create(self, resource: Resource, obj: AnyObject, *, subresource: str = "", name: str = "") -> Object:
         """Create and return an object. Raises AlreadyExists, Invalid, Forbidden."""
         namespace = obj.get("metadata", {}).get("namespace", "")
-        return await self._call("POST", resource.path(namespace, quote(name), subresource), body=obj)
+        return await self._call("POST", resource.path(namespace, quote(name), subresource), body=dict(obj))
 
     async def try_create(self, resource: Resource, obj: Object) -> Object:
         """Do as `create`, but store nothing."""
@@ -167,7 +167,7 @@ class HttpClient:
         """Replace and return an object. Raises NotFound, Conflict, Invalid."""
         metadata = obj["metadata"]
         path = resource.path(metadata.get("namespace", ""), quote(metadata["name"]), subresource)
-        return await self._call("PUT", path, body=obj)
+        return await self._call("PUT", path, body=dict(obj))
 
     async def patch(
         self,

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from ipaddress import ip_network
 from typing import NoReturn
 
-from .kinds import Node, NodeSpec
-from .objects import Object, annotation_of, name_of
+from .kinds import Node
+from .objects import Object, annotation_of, name_of, spec_of
 
 STANDBY_RANGES = "moorings.dev/standby-pod-ranges"
 """Node annotation: ranges that are routed to the node beside spec.podCIDRs, but give new pods no address; separated by commas."""
@@ -132,7 +132,7 @@ class _Follower:
 
 def assigned_ranges(node: Node | Object) -> list[str]:
     """Return the ranges from which a Node's spec has new pods get their addresses."""
-    spec: NodeSpec = node.get("spec") or {}
+    spec = spec_of(node)
     return list(spec.get("podCIDRs") or filter(None, [spec.get("podCIDR")]))
 
 

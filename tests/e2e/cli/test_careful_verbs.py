@@ -53,7 +53,7 @@ def test_a_context_means_its_lab_except_for_down(own, tmp_path, monkeypatch):
     monkeypatch.setenv("KUBECONFIG", str(tmp_path / "config"))
     assert moorings("swap proxy ebpf --dry-run").startswith(f"lab {own.name}, ")
     assert "the store is not backed up" in moorings(f"cluster status -f - --context moorings-{own.name}", CLUSTER)
-    assert "name the lab to delete" in moorings("down --dry-run")
+    assert "run `moorings down LAB`" in moorings("down --dry-run")
     monkeypatch.setenv("MOORINGS_LAB_ROOT", str(tmp_path / "none"))  # now it is a cluster like any other
     assert "KUBECONFIG leads to the cluster" in moorings("apply -f - --dry-run", "metadata: {name: bank}")
 

@@ -122,7 +122,7 @@ class Plugin(ABC):
         """Whether the pod may be scheduled; if not, it waits without an event until Handle.activate or its own change."""
         return True
 
-    async def prepare(self, pod: Object, profile: Profile) -> None:  # noqa: B027
+    async def prepare(self, pod: Object, profile: Profile) -> None:
         """Do ahead of `pre_filter` what would hold up the event loop; no other task runs between the two. Not called offline."""
 
     @abstractmethod

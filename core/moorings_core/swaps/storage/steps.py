@@ -15,6 +15,7 @@ from functools import partial
 from moorings_core.base.command_errors import SwapTimeout
 from moorings_core.base.name_lists import some
 from moorings_core.base.terminal.plans import counted
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import CSI_DRIVERS
 from moorings_core.config import load_text, with_storage
 from moorings_core.ports.objects import annotation_of, key_of, name_of
@@ -33,7 +34,6 @@ from .class_moves import ClassMoves
 from .class_objects import (
     delete_exactly,
     delete_helper,
-    find,
     mark_default,
     put_class,
     put_csi_driver,
