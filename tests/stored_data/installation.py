@@ -6,6 +6,8 @@ import shutil
 import subprocess
 from pathlib import Path
 
+from .catalog import RELEASES
+
 ROOT = Path(__file__).parents[2]
 REFUSED_RULES = {
     "cni/moorings_cni/policy/layout.py": "meta priority . meta l4proto . th dport @$D_range$V goto done",
@@ -18,12 +20,17 @@ def interpreter(release: str, commit: str) -> Path:
     """Return the Python of a release, which is installed if need be."""
     tree = ROOT / "build/releases" / release
     if not (tree / "installed").exists():
-        _unpack(commit, tree)
-        if release == "0.1.0" and int(platform.release().partition(".")[0]) >= 7:
-            _replace_refused_rules(tree)
-        _sync(tree)
+        build(commit, tree)
         (tree / "installed").touch()
     return tree / ".venv/bin/python"
+
+
+def build(commit: str, tree: Path) -> None:
+    """Replace a directory with the source of a commit, and its environment `.venv`."""
+    _unpack(commit, tree)
+    if commit == RELEASES["0.1.0"] and int(platform.release().partition(".")[0]) >= 7:
+        _replace_refused_rules(tree)
+    _sync(tree)
 
 
 def _unpack(commit: str, tree: Path) -> None:

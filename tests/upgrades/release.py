@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import os
-import shutil
 import subprocess
 from pathlib import Path
 
 from moorings_core.base import file_lock
 from tests.interface.releases import LAST
+from tests.stored_data import installation
 
 ROOT = Path(__file__).parents[2]
 LABEL = f"release {LAST.version}"
@@ -28,13 +27,7 @@ def install(commit: str = LAST.commit) -> Path:
 
 
 def _unpack_and_sync(commit: str, tree: Path) -> None:
-    shutil.rmtree(tree, ignore_errors=True)
-    tree.mkdir(parents=True)
-    archive = subprocess.run(["git", "archive", commit], cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout
-    subprocess.run(["tar", "-x", "-C", tree], input=archive, check=True)
-    environment = {name: value for name, value in os.environ.items() if name != "VIRTUAL_ENV"}
-    uv = shutil.which("uv") or ROOT / "build/uv/bin/uv"
-    subprocess.run([uv, "sync", "-q", "--frozen", "--python", "/usr/bin/python3"], cwd=tree, env=environment, check=True)
+    installation.build(commit, tree)
     (packages,) = tree.glob(".venv/lib/python*/site-packages")
     (packages / "resolve_path.pth").write_text(RESOLVE_PATH)
     (tree / "installed").touch()
