@@ -39,7 +39,7 @@ SAMPLES = {
         Sample("backup", "0.1.0", "server", ("backup",)),
         Sample("node-credentials", "0.1.0", "server", ("pki",)),
         Sample("ca-rotation", "0.2.0", "server", ("pki",)),
-        Sample("lab", "0.1.0", "lab", ("lab",)),
+        Sample("lab", "0.1.0", "lab", ("lab", "faults")),
         Sample("address-journal", "0.1.0", "lab", ("cni",)),
         Sample("volumes", "0.1.0", "lab", ("csi",)),
         Sample("volume-move", "0.2.0", "lab"),
