@@ -52,6 +52,7 @@ SAMPLES = {
         Sample("ranges", "0.5.0", "lab"),
         Sample("upstream-move", "0.5.0", "lab"),
         Sample("lab-like-gce", "0.3.0", "like_gce", ("lab",)),
+        Sample("lab-like-aws", "0.3.0", "like_aws", ("lab",)),
         Sample("ceph", "0.3.0", "ceph"),
         Sample("backups", "0.3.0", "backups", ("recovery",)),
         Sample("health-baseline", "0.4.0", "backups"),

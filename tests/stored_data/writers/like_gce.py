@@ -1,19 +1,5 @@
-"""Runs a lab like GCE with a load balancer and a disk, and keeps its records and the state of its cloud."""
+"""Runs a lab like GCE."""
 
-from .common import copy, save_json
-from .running_lab import NODES, ROOT, WAIT, create_claims, get, kubectl, running
+from .lab_cloud import write
 
-
-def main() -> None:
-    """Write the sample."""
-    with running({"lab": {"nodes": NODES}}, "--like", "gce"):
-        [storage_class, *_] = get("storageclasses")["items"]
-        create_claims({"orders": storage_class["metadata"]["name"]}, "10Gi")
-        kubectl("expose", "deployment", "shop", "--port=80", "--type=LoadBalancer")
-        kubectl("wait", "--for=jsonpath={.status.loadBalancer.ingress}", "service/shop", WAIT)
-        copy(ROOT, "lab-like-gce/lab", "*.json", "cluster.yaml", "nodes/.cloud/state", "nodes/.cloud/machines.json")
-        save_json("lab-like-gce/kube-system.json", get("namespace", "kube-system"))
-        save_json("lab-like-gce/service.json", get("service", "shop"))
-
-
-main()
+write("gce")

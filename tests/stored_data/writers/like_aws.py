@@ -1,0 +1,5 @@
+"""Runs a lab like AWS."""
+
+from .lab_cloud import write
+
+write("aws")
