@@ -28,6 +28,14 @@ def write_hosts_ceph() -> None:
     place("hosts-ceph/moorings.json").write_text(files["/etc/ceph/moorings.json"])
 
 
+def write_upstream_release() -> None:
+    """Write a lab's record of the release of upstream's Kubernetes that it runs."""
+    release = module("moorings_labs.upstream.release")
+    programs = {name: f"/var/cache/moorings/kubernetes/amd64/1.34.3/{name}" for name in release.KUBERNETES} | {"etcd": "/usr/bin/etcd"}
+    place("lab-kubernetes").mkdir()
+    release.save(SimpleNamespace(root=OUTPUT / "lab-kubernetes"), release.Release("1.34.3", programs))
+
+
 def write_bundle() -> None:
     """Write a bundle. Its wheels have only metadata, as real ones would be too large to keep."""
     bundles = module("moorings_core.clusters.bundles.bundle", "moorings_core.operations.bundles.bundle")
@@ -50,3 +58,4 @@ if since("0.3.0"):
     write_bundle()
 if since("0.5.0"):
     write_hosts_ceph()
+    write_upstream_release()

@@ -1,11 +1,14 @@
 """The files of a lab open: its state, its nodes, its faults and its images."""
 
+from types import SimpleNamespace
+
 import pytest
 from tests.stored_data.copies import opens
 
 from moorings_labs.faults import records
 from moorings_labs.image import image_store
 from moorings_labs.lifecycle import ceph_host
+from moorings_labs.upstream import release
 
 
 @opens("lab")
@@ -58,3 +61,11 @@ def test_a_lab_knows_what_its_ceph_provides(lab_files):
     provided = ceph_host._set_up(lab_files, lab_files.config.storage)  # it would run Ceph's commands for whatever it misses
     assert provided.pools == ["volumes"]
     assert provided.secrets["ceph"]["userID"] == "moorings"
+
+
+@opens("lab-kubernetes")
+def test_the_release_of_upstream_that_a_lab_runs(stored):
+    found = release.load(SimpleNamespace(root=stored.path))
+    assert found.version == "1.34.3"
+    assert set(found.programs) == {*release.KUBERNETES, "etcd"}
+    assert found.programs["kubelet"] == "/var/cache/moorings/kubernetes/amd64/1.34.3/kubelet"
