@@ -57,8 +57,6 @@ async def apply(lab: Lab, wanted: Settings, timeout: float, *, optional: bool = 
     layout = lab.layout
     if wanted.is_open and lab.platform:
         raise mode.BadEgress(f"lab.egress: a lab like {lab.platform.like} stays closed, so that nothing in it can reach a real cloud")
-    if wanted.is_open:
-        node_settings.require_current_nodes(lab)
     settings.save(layout, wanted)
     node_settings.write(lab, wanted)
     registry_hosts.write(layout, wanted)

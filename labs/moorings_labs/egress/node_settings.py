@@ -9,7 +9,7 @@ from pathlib import Path
 
 from moorings_core.base import atomic_files
 from moorings_labs import program_restart
-from moorings_labs.lab import Lab, LabError
+from moorings_labs.lab import Lab
 from moorings_labs.networking import egress_layout
 from moorings_labs.node import node_processes
 from moorings_labs.node.node_files import NodePlan
@@ -81,16 +81,6 @@ def _fingerprint(variables: dict[str, str | None], settings: Settings) -> str:
     for bundle in (*map(Path, (*CA_BUNDLES, settings.variables.get("SSL_CERT_FILE", ""))), *certificates):
         digest.update(bundle.read_bytes() if bundle.is_file() else b"")
     return digest.hexdigest()
-
-
-def require_current_nodes(lab: Lab) -> None:
-    """Raise LabError where running nodes do not read these files."""
-    running = [plan for plan in lab.plans if node_processes.pid_of(lab.layout, plan.node.name)]
-    if names := [plan.node.name for plan in running if "covers" not in json.loads((plan.root / "init.json").read_text())]:
-        raise LabError(
-            f"lab.egress: an earlier release started {', '.join(names)}. "
-            f"Run `moorings node poweroff {lab.state.name}/NODE` for each, then `moorings up -f FILE --name {lab.state.name}`"
-        )
 
 
 async def restart_runtimes(lab: Lab, timeout: float) -> None:

@@ -12,7 +12,7 @@ from pathlib import Path
 from moorings_core.base import atomic_files
 from moorings_core.config.cidr_checks import AGENT_PORT
 from moorings_labs.host import cgroups, doctor
-from moorings_labs.lab import Lab, LabError
+from moorings_labs.lab import Lab
 from moorings_labs.node import node_processes
 
 from .kind import Kind
@@ -82,9 +82,7 @@ def shift(lab: Lab, node: str, seconds: int) -> None:
         if cgroups.is_frozen(lab.layout.cgroup, node):
             continue
         environment = Path(f"/proc/{process_of(lab, node, program)}/environ")
-        if b"FAKETIME=" not in wait_until(environment.read_bytes, f"{program} of {node} has not started"):  # empty during execve
-            hint = f"`moorings node poweroff {lab.state.name}/{node}`, `moorings node start {lab.state.name}/{node}`"
-            raise LabError(f"{node} was started by an earlier release: {hint}")
+        wait_until(environment.read_bytes, f"{program} of {node} has not started")  # empty during execve
 
 
 def heal(lab: Lab, node: str) -> None:

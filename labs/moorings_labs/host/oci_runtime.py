@@ -10,7 +10,7 @@ from moorings_core.ports.errors import MooringsError
 
 CONTROLLERS = Path("/sys/fs/cgroup/unified/cgroup.controllers")
 PLACE = "/run/containerd/oci-runtime"
-"""Where the program is in a node, in the node's own /run/containerd: see nodes.PRIVATE"""
+"""Where the program is in a node, in the node's own /run/containerd: see root_plan.RUNTIME_STATE"""
 
 
 class NoOciRuntime(MooringsError):

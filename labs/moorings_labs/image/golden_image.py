@@ -27,7 +27,7 @@ from .image_archive import PAUSE
 START_SECONDS = 30.0
 ABANDONED_SECONDS = 3600.0
 STATE = "/run/containerd/c"
-"""In the node's own /run/containerd: see nodes.PRIVATE"""
+"""In the node's own /run/containerd: see root_plan.RUNTIME_STATE"""
 CRI_SECTION = '[plugins."io.containerd.grpc.v1.cri"]\n'
 CONTAINERD = """version = 2
 root = "{root}"

@@ -17,7 +17,7 @@ from moorings_labs.ceph import daemons, setup
 from moorings_labs.ceph.daemons import Daemons
 from moorings_labs.ceph.defaults import HOST, daemons_of, on_own_ceph
 from moorings_labs.lab import Lab, LabError, find_lab
-from moorings_labs.node import node_namespaces, node_overrides, root_plan
+from moorings_labs.node import node_namespaces, node_overrides
 
 FORMAT = 1
 
@@ -86,9 +86,8 @@ def _set_up(lab: Lab, entries: Sequence[StorageConfig]) -> Provided:
 def _entered(lab: Lab) -> Daemons:
     """Return the Ceph with its commands run on its host, where `moorings exec ceph -- ceph status` then works, too."""
     ceph = replace(daemons_of(lab.layout), prefix=node_namespaces.enter(lab.layout, HOST))
-    if root_plan.claim_own_roots(lab.layout):  # else /etc is the machine's
-        link = 'mkdir -p /etc/ceph && ln -sf "$0" /etc/ceph/ceph.conf'
-        programs.run([*ceph.prefix, "sh", "-c", link, ceph.configuration], timeout=programs.GENEROUS_SECONDS)
+    link = 'mkdir -p /etc/ceph && ln -sf "$0" /etc/ceph/ceph.conf'
+    programs.run([*ceph.prefix, "sh", "-c", link, ceph.configuration], timeout=programs.GENEROUS_SECONDS)
     return ceph
 
 

@@ -392,7 +392,7 @@ async def ready(lab: Lab, wanted: set[str], timeout: float) -> None:
         async with patience.timeout(timeout):
             while missing:
                 reported = wanted & await _ready_nodes(client, boots, is_external=lab.config.network.backend in EXTERNAL_NAMES)
-                # A node without a root of its own keeps its boot ID, and the API may still have its Ready of before.
+                # If only the agent has restarted, the API may still have the node's Ready of before.
                 serving |= {node for node in reported - serving if node_processes.is_listening(lab.layout, node, "agent", port)}
                 missing = wanted - (reported & serving)
                 exits.require_few(missing)

@@ -1,7 +1,9 @@
 """Refuses to change a lab whose servers or agents run a release that is too old; `version_skew` decides which are."""
 
 import asyncio
+import json
 
+from moorings_core.base.name_lists import some
 from moorings_core.client.admin_client import with_client
 from moorings_core.client.paging import all_of
 from moorings_core.client.resources import NODES
@@ -23,6 +25,7 @@ def require_supported(lab: Lab) -> None:
 
     Only the API knows the releases, so a lab passes while that does not answer: the command may be what repairs it.
     """
+    _require_own_roots(lab)
     if not (lab.servers and lab.distribution.has("restarts") and has_quorum(lab)):
         return
     servers = [node for node in lab.servers if _runs_other_code(lab, node, "server", lab.config.server.port)]
@@ -39,6 +42,17 @@ def require_supported(lab: Lab) -> None:
             f"{version_skew.complaint(names)}, so lab {name} was not changed\n"
             f"To keep its pods running: `moorings up {name}` with moorings {version_skew.OLDEST_RUNNING} first\n"
             f"To restart them: `moorings node poweroff {name}/NODE` for each node, then `moorings up {name}`"
+        )
+
+
+def _require_own_roots(lab: Lab) -> None:
+    """The nodes of a lab that 0.1 or 0.2 created share the machine's root until they are powered off, whatever release they run."""
+    running = [plan for plan in lab.plans if node_processes.pid_of(lab.layout, plan.node.name)]
+    if names := [plan.node.name for plan in running if "root" not in json.loads((plan.root / "init.json").read_bytes())]:
+        name = lab.state.name
+        raise LabError(
+            f"lab {name} was not changed, because a release before 0.3.0 created it, and these nodes still run: {some(names)}\n"
+            f"Run `moorings node poweroff {name}/NODE` for each, then `moorings up {name}`"
         )
 
 

@@ -30,7 +30,7 @@ def kernel_files(layout: Layout, node: str) -> dict[str, Path]:
 
 
 def boot_id(layout: Layout, node: str) -> str:
-    """Return the ID of a node's last boot; a node of an earlier release has the machine's."""
+    """Return the ID of a node's last boot, or the machine's if it has never booted."""
     file = _boot_file(layout, node)
     return (file if file.exists() else Path(BOOT_ID)).read_text().strip()
 

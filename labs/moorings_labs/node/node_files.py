@@ -25,10 +25,6 @@ from moorings_labs.rootless import mode as rootless
 
 from . import bare_machine, etcd_member, identity, node_environment, platform_environment, root_plan, rootless_root
 
-PRIVATE = ("/run/containerd", "/var/lib/cni", "/run/cdi")
-"""Directories that containerd, its shims and DRA drivers use regardless of their configuration: each node has its own."""
-VAR_LOG = "/var/log"
-"""Each node has its own, with the logs of its programs and pods: log collectors mount it, and would find those of all nodes"""
 KUBELET = "/var/lib/kubelet"
 """Where manifests of CSI drivers have the kubelet's directory: each node's own is seen there, too"""
 PYTHON = (sys.executable, "-X", "no_debug_ranges")
@@ -149,9 +145,7 @@ def write_files(plan: NodePlan) -> None:
     """Write the node's configuration."""
     for directory in (plan.root / "logs", plan.root / "agent", plan.run):
         directory.mkdir(parents=True, exist_ok=True)
-    has_own_root = root_plan.claim_own_roots(plan.layout)
     if plan.is_node:
-        _make_cni_directories(plan.root / "agent/cni")
         places = (plan.root / "containerd", plan.run, plan.root / "agent", plan.registries)
         text = golden_image.configuration(
             *places,
@@ -159,7 +153,7 @@ def write_files(plan: NodePlan) -> None:
             snapshotter.snapshotter(),
             shared_shim=plan.crowded,
             last_registries=egress_layout.registries(plan.layout),
-            cni=(root_plan.CNI_CONFIGURATION, root_plan.CNI_PLUGINS) if has_own_root else None,
+            cni=(root_plan.CNI_CONFIGURATION, root_plan.CNI_PLUGINS),
         )
         atomic_files.write(plan.root / "containerd.toml", text.encode())
     if plan.is_node and len(plan.servers) > 1:  # the first server may be lost before the agent has learnt of the others
@@ -169,7 +163,7 @@ def write_files(plan: NodePlan) -> None:
     programs = plan.launcher(plan) if plan.launcher else _own_programs(plan)
     config = {
         "hostname": plan.node.name,
-        **(_own_root(plan) if has_own_root else _shared_root(plan)),
+        **_own_root(plan),
         "crowded": plan.crowded,
         "booted": str(plan.booted),
         "fixed": oci_runtime.fixed(),
@@ -193,20 +187,6 @@ def _own_root(plan: NodePlan) -> dict[str, object]:
     if rootless.is_active():
         root = rootless_root.adapted(root, plan.run / "skeleton", root_plan.silent_places(plan.layout))
     return {"root": root, "tmpfs": [], "binds": [], "covers": []}
-
-
-def _shared_root(plan: NodePlan) -> dict[str, object]:
-    binds = [(plan.root, plan.root), (plan.root / "logs", VAR_LOG), *([(plan.root / "agent", KUBELET)] if plan.is_node else [])]
-    covers = [[str(egress_layout.resolv_conf(plan.layout)), "/etc/resolv.conf"]]
-    return {"tmpfs": PRIVATE, "binds": [[str(source), str(target)] for source, target in binds], "covers": covers}
-
-
-def _make_cni_directories(parent: Path) -> None:
-    """In a node without a root of its own, pods that mount /etc/cni or /opt/cni get the parent."""
-    for name in ("conf.d", "bin"):
-        (parent / name).mkdir(parents=True, exist_ok=True)
-    if not (parent / "net.d").is_symlink():
-        (parent / "net.d").symlink_to("conf.d")
 
 
 def last_lines(layout: Layout, node: str, component: str, count: int = 5) -> str:

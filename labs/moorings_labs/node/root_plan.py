@@ -98,18 +98,6 @@ class RootPlan(TypedDict):
     rootless: NotRequired[RootlessPlan]
 
 
-def claim_own_roots(layout: Layout) -> bool:
-    """Return whether a lab's nodes have roots of their own; the first start of a node records it.
-
-    Not in a lab that an earlier release made: its pods may keep data on the machine, which `down` must not begin to delete.
-    """
-    marker = layout.root / MARKER
-    with _CLAIMING:
-        if not marker.exists() and not any(layout.root.glob("nodes/*/init.json")):
-            atomic_files.write(marker, os.readlink(b"/proc/self/cwd"))
-    return marker.exists()
-
-
 def layers_directory(node_root: Path) -> Path:
     """Return the directory whose NAME/upper holds a node's changes to a layer."""
     return node_root / identity.DIRECTORY / "layers"
@@ -194,7 +182,11 @@ def layers(table: Sequence[Mount], replaced: Iterable[str], labs: Path) -> list[
 
 def _working_directory(layout: Layout) -> str:
     """Relative paths of the cluster file must mean the same at every start, also at one by the faults' keeper."""
-    original = os.fsdecode((layout.root / MARKER).read_bytes())
+    marker = layout.root / MARKER
+    with _CLAIMING:
+        if not marker.exists():
+            atomic_files.write(marker, os.readlink(b"/proc/self/cwd"))
+    original = os.fsdecode(marker.read_bytes())
     return original if os.path.isdir(original) else os.readlink("/proc/self/cwd")
 
 

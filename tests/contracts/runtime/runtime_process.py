@@ -16,7 +16,6 @@ from pathlib import Path
 from moorings_core.base import patience
 from moorings_labs.host import cgroups, oci_runtime
 from moorings_labs.image import golden_image, image_archive
-from moorings_labs.node.node_files import PRIVATE
 from moorings_labs.node.node_init import __file__ as INIT
 
 START_SECONDS = 90.0
@@ -45,7 +44,8 @@ class RuntimeProcess:
         )
         command = ["sh", "-c", WHEN_LET, str(self._held), "containerd", "--config", str(configuration), "--log-level", "warn"]
         child = {"name": "containerd", "command": command, "log": str(self.root / "containerd.log")}
-        config = {"hostname": "node", "tmpfs": PRIVATE, "binds": [[str(self.root), str(self.root)]], "sysctls": {}, "children": [child]}
+        private = ["/run/containerd", "/var/lib/cni", "/run/cdi"]  # containerd uses these whatever its configuration says
+        config = {"hostname": "node", "tmpfs": private, "binds": [[str(self.root), str(self.root)]], "sysctls": {}, "children": [child]}
         config |= {"fixed": oci_runtime.fixed(), "hidden": oci_runtime.hidden()}
         (self.root / "init.json").write_text(json.dumps(config))
         inside = [*UNSHARE, sys.executable, "-I", "-S", INIT, str(self.root / "init.json")]

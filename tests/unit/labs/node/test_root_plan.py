@@ -21,17 +21,6 @@ def test_layers_leave_out_the_kernel_containers_and_other_labs():
     assert [layer["path"] for layer in layers if layer["is_volatile"]] == ["/dev", "/dev/shm", "/run"]
 
 
-@pytest.mark.parametrize("is_new", [True, False])
-def test_only_a_new_lab_gets_own_roots(is_new, tmp_path, monkeypatch):
-    monkeypatch.setenv(layout.ROOT, str(tmp_path))
-    place = layout.Layout("lab", 1)
-    place.node_root("server").mkdir(parents=True)
-    if is_new:
-        root_plan.claim_own_roots(place)
-    (place.node_root("server") / "init.json").touch()
-    assert root_plan.claim_own_roots(place) is is_new
-
-
 @pytest.mark.parametrize(
     ("entries", "error"),
     [
@@ -61,7 +50,6 @@ def new_lab(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     place = layout.Layout("lab", 1)
     place.root.mkdir()
-    root_plan.claim_own_roots(place)
     return place
 
 
@@ -72,5 +60,6 @@ def test_a_mounted_resolv_conf_is_not_overwritten(new_lab, tmp_path):
 
 
 def test_every_start_has_the_directory_of_the_first(new_lab, tmp_path, monkeypatch):
+    root_plan.prepare(new_lab, "server", [])
     monkeypatch.chdir("/")
     assert root_plan.prepare(new_lab, "server", [])["working_directory"] == str(tmp_path)
