@@ -52,8 +52,10 @@ async def capacities_published(client: Client, storage_class: Object, timeout: f
         capacities = await listed(client, CSI_STORAGE_CAPACITIES)
         return has_capacities(storage_class, capacities, await listed(client, NODES, labels=REAL_NODES))
 
-    late = SwapTimeout(f"{storage_class['provisioner']} has not reported its capacity after {timeout:g}s")
-    await until_async(has_reported, timeout, POLL_SECONDS, lambda: late)
+    def too_late() -> SwapTimeout:
+        return SwapTimeout(f"{storage_class['provisioner']} has not reported its capacity after {timeout:g}s")
+
+    await until_async(has_reported, timeout, POLL_SECONDS, too_late)
 
 
 def has_capacities(storage_class: Object, capacities: Iterable[Object], nodes: Iterable[Object]) -> bool:
