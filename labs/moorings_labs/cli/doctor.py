@@ -37,7 +37,7 @@ def doctor_command(output: str, file: Path | None = None) -> None:
     else:
         checks += [*doctor.all_checks(), access_check.of(ClusterConfig())]
     checks += doctor.addon_checks()
-    findings = [finding.as_common() for finding in doctor.examine(checks)]
+    findings = doctor.examine(checks)
     failures = [check for check, finding in zip(checks, findings, strict=True) if finding.verdict is not Verdict.OK]
     commands = {
         "required": doctor.install_commands([check for check in failures if check.needed]),

@@ -84,7 +84,7 @@ async def logs(lab: Lab, target: Path, failure: Failure | None = None) -> list[s
         with _reported("the timeline", problems):
             _timeline(lab, collections, target, failure, problems)
         findings = await asyncio.to_thread(doctor.examine, doctor.all_checks())
-        _write(target / "doctor.txt", "".join(f"{f.verdict:8}{f.name}: {f.problem or 'ok'}\n" for f in findings))
+        _write(target / "doctor.txt", "".join(f"{doctor.VERDICTS[f.verdict]:8}{f.area}: {f.text or 'ok'}\n" for f in findings))
     except OSError as error:
         raise NotExported(f"{error.filename or target}: {error.strerror}") from error
     return problems

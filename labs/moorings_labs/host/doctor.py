@@ -24,10 +24,9 @@ from moorings_core.config.backends import check, installed, load
 from moorings_core.config.needs import DeclaredNeed, all_needs, real_root_for
 from moorings_core.config.parameters import declaration
 from moorings_core.kernel import cgroup_tree, filesystems, packet_filter
-from moorings_core.ports import findings
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
-from moorings_core.ports.findings import Verdict
+from moorings_core.ports.findings import Finding, Verdict
 from moorings_core.ports.needs import Need
 from moorings_core.ports.parameters import Declaration
 from moorings_labs import layout
@@ -74,27 +73,11 @@ class Check:
     one of them fails. Source: CPython, importlib._bootstrap._DeadlockError
     """
 
-
-@dataclass(frozen=True, slots=True)
-class Finding:
-    """The result of a check; problem is "" on success."""
-
-    name: str
-    problem: str
-    costs: str
-    needed: bool
-
-    @property
-    def verdict(self) -> str:
-        """Return ok, missing (a feature is lost) or FAILED (nothing works)."""
-        return VERDICTS[self.as_common().verdict]
-
-    def as_common(self) -> findings.Finding:
-        """Return it as the result type of all commands."""
-        if not self.problem:
-            return findings.Finding(self.name, "")
-        verdict = Verdict.FAILED if self.needed else Verdict.WARNING
-        return findings.Finding(self.name, self.problem, verdict=verdict, costs=self.costs)
+    def finding(self, problem: str) -> Finding:
+        """Return the finding for what the probe has returned."""
+        if not problem:
+            return Finding(self.name, "")
+        return Finding(self.name, problem, verdict=Verdict.FAILED if self.needed else Verdict.WARNING, costs=self.costs)
 
 
 def examine(checks: Iterable[Check]) -> list[Finding]:
@@ -102,14 +85,14 @@ def examine(checks: Iterable[Check]) -> list[Finding]:
     ordered = list(checks)
     with ThreadPoolExecutor(8) as pool:
         problems = list(pool.map(lambda c: "" if c.is_last else c.probe(), ordered))
-    return [Finding(c.name, c.probe() if c.is_last else problem, c.costs, c.needed) for c, problem in zip(ordered, problems, strict=True)]
+    return [c.finding(c.probe() if c.is_last else problem) for c, problem in zip(ordered, problems, strict=True)]
 
 
 def require(checks: Sequence[Check]) -> None:
     """Raise Lacking where something needed is missing."""
     for finding in examine([c for c in checks if c.needed]):
-        if finding.problem:
-            raise MissingRequirement(f"{finding.problem}. This is required for {finding.costs}; `moorings doctor` lists all checks")
+        if finding.is_error:
+            raise MissingRequirement(f"{finding.text}. This is required for {finding.costs}; `moorings doctor` lists all checks")
 
 
 def install_commands(failures: Sequence[Check]) -> list[str]:

@@ -26,8 +26,8 @@ def test_base_images_use_the_native_snapshotter_and_doctor_reports_it(overlay):
     assert snapshotter.snapshotter() == "native"
     unpacked = golden_image.directory() / "io.containerd.snapshotter.v1.native" / "snapshots"
     assert list(unpacked.glob("*/bin/busybox"))
-    (finding,) = (f for f in doctor.examine(doctor.all_checks()) if f.name == "layers")
-    assert (finding.verdict, str(overlay) in finding.problem) == ("missing", True)
+    (finding,) = (f for f in doctor.examine(doctor.all_checks()) if f.area == "layers")
+    assert (finding.verdict, str(overlay) in finding.text) == ("warning", True)
 
 
 def test_elsewhere_containers_share_layers(tmp_path, monkeypatch):

@@ -75,7 +75,7 @@ def test_a_changed_parameter_is_shown_by_the_addons_name():
 
 
 def test_doctor_says_which_installed_addons_cannot_work_here():
-    found = {finding.name: finding.problem for finding in examine(addon_checks())}
+    found = {finding.area: finding.text for finding in examine(addon_checks())}
     assert found == {
         "addon broken": "the addon backend 'broken' (broken) can't be imported: No module named 'nowhere'",
         "addon half": "",

@@ -6,7 +6,7 @@ import socket
 import pytest
 
 from moorings_core.kernel import filesystems
-from moorings_labs.host.doctor import Check, MissingRequirement, all_checks, examine, link, reflink, require
+from moorings_labs.host.doctor import VERDICTS, Check, MissingRequirement, all_checks, examine, link, reflink, require
 
 GOOD = Check("good", lambda: "", "nothing")
 NEEDED = Check("bad", lambda: "the thing is not there (apt-get install thing)", "pods", needed=True)
@@ -14,7 +14,11 @@ OPTIONAL = Check("rare", lambda: "this kernel has no rare", "rare volumes")
 
 
 def test_verdicts_come_in_the_order_of_the_checks():
-    assert [(f.name, f.verdict) for f in examine([GOOD, NEEDED, OPTIONAL])] == [("good", "ok"), ("bad", "FAILED"), ("rare", "missing")]
+    assert [(f.area, VERDICTS[f.verdict]) for f in examine([GOOD, NEEDED, OPTIONAL])] == [
+        ("good", "ok"),
+        ("bad", "FAILED"),
+        ("rare", "missing"),
+    ]
 
 
 def test_a_missing_requirement_is_reported_in_one_sentence():
@@ -51,8 +55,8 @@ def test_sctp_is_missing_where_no_socket_of_it_can_be_had(monkeypatch):
 
     monkeypatch.setattr(socket, "socket", no_socket)
     (finding,) = examine([check])
-    assert (finding.verdict, finding.problem) == ("missing", "this kernel has no SCTP sockets (Protocol not supported)")
-    assert "SCTP" in finding.costs and not finding.needed
+    assert (finding.verdict, finding.text) == ("warning", "this kernel has no SCTP sockets (Protocol not supported)")
+    assert "SCTP" in finding.costs and not finding.is_error
 
 
 def test_file_systems_are_known_by_the_kernel_s_own_word():

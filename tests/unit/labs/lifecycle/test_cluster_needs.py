@@ -39,7 +39,7 @@ def test_only_an_open_lab_needs_slirp4netns(monkeypatch):
 
 def test_a_file_that_up_refuses_fails():
     (finding,) = doctor.examine(cluster_needs.checks("lab: {nodes: [{roles: [server]}, {memory: 512}]}", "cluster.yaml")[-1:])
-    assert finding.verdict == "FAILED" and "did you mean 512Mi" in finding.problem
+    assert finding.is_error and "did you mean 512Mi" in finding.text
 
 
 @pytest.mark.parametrize(
