@@ -8,7 +8,7 @@ from pathlib import Path
 from moorings_labs import layout
 from moorings_labs.cluster import Cluster
 from moorings_labs.image.image_archive import Image, write_archive
-from moorings_labs.networking import load_balancer_pool
+from moorings_labs.layout import LAST_BALANCER
 from tests.conformance.images import REGISTRY, UPSTREAM
 from tests.conformance.suite import LOAD_SECONDS
 
@@ -32,7 +32,7 @@ def prepare(lab: Cluster) -> None:
 def addresses(lab: Cluster) -> tuple[str, str]:
     """Return an address that a Gateway can have (the last that the pool hands out), and one beside the pool, which it can't."""
     where = layout.find(lab.name)
-    return str(where.address(load_balancer_pool.LAST)), str(where.address(load_balancer_pool.LAST + 1))
+    return str(where.address(LAST_BALANCER)), str(where.address(LAST_BALANCER + 1))
 
 
 def _load_images(lab: Cluster) -> None:

@@ -5,6 +5,7 @@ import time
 from collections.abc import Collection, Iterator, Mapping
 from typing import NamedTuple
 
+from moorings_core.base.component_helpers.node_conditions import takes_pods
 from moorings_core.base.polling import Attempts
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NODES
@@ -19,7 +20,6 @@ from moorings_labs.topology import peering
 from moorings_labs.topology.routing import Routing
 
 from . import routers
-from .lab_status import is_ready
 
 POLL_SECONDS = 0.1
 SESSION_POLL_SECONDS = 0.25
@@ -77,7 +77,7 @@ async def of_pod_ranges(lab: Lab, nodes: Collection[str], timeout: float) -> Non
         return
     async with HttpClient.from_kubeconfig(lab.layout.kubeconfig) as client:
         page = await client.list(NODES, labels=REAL_NODES)
-    owners = {cidr: name_of(node) for node in filter(is_ready, page.items) for cidr in node["spec"].get("podCIDRs") or ()}
+    owners = {cidr: name_of(node) for node in filter(takes_pods, page.items) for cidr in node["spec"].get("podCIDRs") or ()}
     owners = {cidr: owner for cidr, owner in owners.items() if node_processes.pid_of(lab.layout, owner)}
     on_nodes = [
         Expected(node, cidr) for cidr, owner in owners.items() for node in set(owners.values()) - {owner} if node in nodes or owner in nodes

@@ -13,6 +13,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from moorings_core.base import atomic_files, patience
+from moorings_core.base.component_helpers.node_conditions import takes_pods
 from moorings_core.base.polling import poll_async
 from moorings_core.base.terminal.plan_review import TEXT_PREVIEW, Preview
 from moorings_core.base.terminal.plans import Method, PlanStep, counted
@@ -64,7 +65,6 @@ from . import (
     running_release,
 )
 from .exits import Exits
-from .lab_status import is_ready
 from .locks import faults_locked, locked, numbering
 from .machine_watch import unless_cut_off, unless_refused
 from .storage_readiness import poll_seconds, wait_for_storage
@@ -421,7 +421,7 @@ async def _ready_nodes(client: HttpClient, boots: dict[str, str], *, is_external
     except (ApiError, OSError, TimeoutError):
         return set()
     current = [node for node in page.items if node["status"].get("nodeInfo", {}).get("bootID", "") == boots.get(name_of(node))]
-    return {name_of(node) for node in current if is_ready(node) or (is_external and _lacks_cni(node))}
+    return {name_of(node) for node in current if takes_pods(node) or (is_external and _lacks_cni(node))}
 
 
 def _lacks_cni(node: Object) -> bool:

@@ -12,7 +12,7 @@ from moorings_core.client.resources import NODES, PODS
 from moorings_core.config import published_ports
 from moorings_core.ports.cluster import Timing
 from moorings_core.ports.errors import ApiError, MooringsError
-from moorings_core.ports.objects import Object, name_of
+from moorings_core.ports.objects import name_of
 from moorings_labs import layout as layouts
 from moorings_labs.access import kubeconfig_contexts, port_publishing
 from moorings_labs.egress import control as egress
@@ -124,9 +124,9 @@ async def _known(lab: Lab, count_pods: bool) -> tuple[dict[str, bool], Counter[s
     client, ready, pods = HttpClient.from_kubeconfig(lab.layout.kubeconfig), {}, Counter[str]()
     clock = asyncio.get_running_loop().time
     try:
-        async with asyncio.timeout(STATUS_SECONDS) as silence:
+        async with client, asyncio.timeout(STATUS_SECONDS) as silence:
             async for node in pages_of(client, NODES):
-                ready[name_of(node)] = is_ready(node)
+                ready[name_of(node)] = takes_pods(node)
                 silence.reschedule(clock() + STATUS_SECONDS)
             if count_pods:
                 async for pod in pages_of(client, PODS):
@@ -135,10 +135,3 @@ async def _known(lab: Lab, count_pods: bool) -> tuple[dict[str, bool], Counter[s
         return ready, pods
     except (ApiError, OSError, TimeoutError):
         return {}, Counter()
-    finally:
-        await client.close()
-
-
-def is_ready(node: Object) -> bool:
-    """Whether a Node is Ready and pods may be put on it."""
-    return takes_pods(node)

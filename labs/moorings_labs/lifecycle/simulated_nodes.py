@@ -6,6 +6,7 @@ import asyncio
 import time
 
 from moorings_core.base import patience
+from moorings_core.base.component_helpers.node_conditions import takes_pods
 from moorings_core.base.supervise import until
 from moorings_core.client.http import HttpClient
 from moorings_core.client.informer import Informer
@@ -19,15 +20,13 @@ from moorings_core.ports.objects import Object, name_of
 from moorings_core.ports.simulation import SIMULATED
 from moorings_labs.lab import Lab, LabTimeout
 
-from .lab_status import is_ready
-
 
 async def wait_for_simulated(lab: Lab, timeout: float) -> None:
     """Wait until each has been Ready, or is cut off on purpose. Raises LabTimeout."""
     missing, done = {name for group in lab.config.lab.simulated for name in group.names}, asyncio.Event()
 
     def note(old: Object | None, new: Object | None) -> None:
-        if new is not None and (is_ready(new) or reach(new, lab.config.lab.simulation.outages, time.time()).cut_off):
+        if new is not None and (takes_pods(new) or reach(new, lab.config.lab.simulation.outages, time.time()).cut_off):
             missing.discard(name_of(new))
         if not missing:
             done.set()
@@ -36,13 +35,11 @@ async def wait_for_simulated(lab: Lab, timeout: float) -> None:
     nodes = Informer(client, NODES, labels=SIMULATED, page=PAGE, packed=True)
     nodes.on_change(note)
     try:
-        async with patience.timeout(timeout):
+        async with client, patience.timeout(timeout):
             await until(done, nodes.run())
     except TimeoutError:
         which = f"{len(missing)} simulated nodes, {min(missing, default='')} for one,"
         raise LabTimeout(f"{which} are not Ready after {timeout:g}s. Next: moorings logs {lab.state.name}/{lab.server}") from None
-    finally:
-        await client.close()
 
 
 async def remove_simulated(lab: Lab) -> None:

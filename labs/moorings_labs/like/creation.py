@@ -96,7 +96,7 @@ async def _wait_until_initialized(lab: Lab, timeout: float) -> None:
     api = HttpClient.from_kubeconfig(lab.layout.kubeconfig)
     waiting = ["the API has not answered"]
     try:
-        async with patience.timeout(timeout):
+        async with api, patience.timeout(timeout):
             while waiting:
                 nodes = (await api.list(NODES, labels=REAL_NODES)).items
                 taints = ((name_of(node), taint["key"]) for node in nodes for taint in node["spec"].get("taints") or ())
@@ -104,8 +104,6 @@ async def _wait_until_initialized(lab: Lab, timeout: float) -> None:
                 await asyncio.sleep(POLL_SECONDS if waiting else 0)
     except TimeoutError:
         raise LabTimeout(f"after {timeout:g}s {waiting[0]}. Next: moorings logs {lab.state.name}/{lab.server}") from None
-    finally:
-        await api.close()
 
 
 def _check(like: Like, config: ClusterConfig) -> None:

@@ -14,9 +14,6 @@ from moorings_labs.ceph import defaults as ceph
 from moorings_labs.layout import FIRST_BALANCER, LAST_BALANCER, Layout
 from moorings_labs.topology import peering
 
-FIRST = FIRST_BALANCER
-LAST = LAST_BALANCER
-
 
 def with_pools(document: str, layout: Layout, lab: LabConfig | None = None) -> str:
     """Return the cluster file's text with a pool for `metal`, peers for it and `routed`, and Ceph's monitors, where it names none.
@@ -31,7 +28,7 @@ def with_pools(document: str, layout: Layout, lab: LabConfig | None = None) -> s
         tree["storage"] = ceph.with_own_ceph(tree["storage"], parse(parse_document(document, "cluster.yaml")).storage, layout)
     lab = lab or parse(parse_document(document, "cluster.yaml")).lab
     segment = peering.pool_segment(lab)
-    pool = f"{layout.address(FIRST, segment)}-{layout.address(LAST, segment)}"
+    pool = f"{layout.address(FIRST_BALANCER, segment)}-{layout.address(LAST_BALANCER, segment)}"
     for name, backend, defaults in (("cloud", "metal", {"pools": [pool]}), ("network", "routed", {})):
         section = tree.get(name) or {}
         bgp = peering.bgp_parameters(layout, lab)

@@ -1,7 +1,6 @@
 """The machine's cache of upstream's programs. A release's directory appears only when it is complete and verified."""
 
 import os
-import platform
 import re
 import shutil
 from collections.abc import Iterator
@@ -12,13 +11,13 @@ from moorings_core.base import file_lock, programs
 from moorings_core.base.descriptors import opened
 from moorings_core.kernel import cgroup_tree
 from moorings_core.ports.cluster import LabKubernetes
+from moorings_labs.image import image_architecture
 
 from . import conda_forge, release_downloads
 from .release import FIRST_WITHOUT_CGROUP_V1, KUBERNETES, OLDEST, NoRelease, Release, matches, numbers
 
 SOURCE = "MOORINGS_LAB_KUBERNETES_SOURCE"
 CACHE = "MOORINGS_LAB_KUBERNETES_CACHE"
-ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 PRINTED_VERSION = re.compile(r"Kubernetes v(\d+\.\d+\.\d+)")
 CACHED_VERSION = re.compile(r"\d+\.\d+\.\d+")
 CREDENTIALS = re.compile(r"\w+://[^/]*@")
@@ -27,7 +26,7 @@ HINTS = {"etcd": "apt-get install etcd-server", "coredns": "put it on the PATH, 
 
 def root() -> Path:
     """Return the directory with one directory for each version."""
-    return Path(os.environ.get(CACHE) or "/var/cache/moorings/kubernetes").absolute() / _architecture()
+    return Path(os.environ.get(CACHE) or "/var/cache/moorings/kubernetes").absolute() / image_architecture.native()
 
 
 def require_runnable(version: str) -> None:
@@ -114,7 +113,7 @@ def _fetch(wanted: str, source: str) -> str:
         else:
             wanted = release_downloads.newest(source, wanted)
             for name in KUBERNETES:
-                release_downloads.download(source, wanted, _architecture(), draft / name)
+                release_downloads.download(source, wanted, image_architecture.native(), draft / name)
         for path in (draft, *draft.iterdir()):
             _complete(path)
         version = _version_in(draft, wanted)
@@ -167,7 +166,3 @@ def _version_in(directory: Path, wanted: str) -> str:
     if found is None or not matches(found[1], wanted):
         raise NoRelease(f"{program} is {printed.strip()[:80]!r}, not of Kubernetes {wanted}")
     return found[1]
-
-
-def _architecture() -> str:
-    return ARCHITECTURES.get(platform.machine(), platform.machine())
