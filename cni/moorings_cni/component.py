@@ -123,7 +123,7 @@ class CniComponent:
                 tasks.create_task(network.neighbours.run())
                 tasks.create_task(firewall.run(firewall_watch.PERIOD * self._context.config.timing.polling))
                 tasks.create_task(self._listen(monitor))
-                tasks.create_task(self._listen_to_rules(rules))
+                tasks.create_task(listen_to_rules(rules, self._wake))
                 await self._egress.recover(self._attachments())
                 if (ranges := self._context.ranges.current) and ranges.standby_pods:  # only the Node has its standby ranges
                     await self._nodes.synced()
@@ -319,12 +319,6 @@ class CniComponent:
             self._wake.set()
             await asyncio.sleep(CALM)
 
-    async def _listen_to_rules(self, monitor: nftables.Monitor) -> None:
-        while True:
-            if any(change.table in ("", TABLE) for change in await monitor.changes()):
-                self._wake.set()
-            await asyncio.sleep(CALM)
-
     async def _take_ranges(self, mine: Object | None, network: PodNetwork, blocks: NodeBlocks | None) -> None:
         assigned = spec_ranges(mine)
         if assigned or blocks is None or mine is None:
@@ -440,6 +434,14 @@ class CniComponent:
             return None
         parameters = self._parameters if parameters is None else parameters
         return require_base(backend.transport(self._context, parameters), Transport) if isinstance(backend, NetworkBackend) else None
+
+
+async def listen_to_rules(monitor: nftables.Monitor, changed: asyncio.Event) -> None:
+    """Set an event whenever the pod network's table may have changed."""
+    while True:
+        if any(change.table in ("", TABLE) for change in await monitor.changes()):
+            changed.set()
+        await asyncio.sleep(CALM)
 
 
 def _is_in_effect(config: NetworkConfig, parameter: str) -> bool:

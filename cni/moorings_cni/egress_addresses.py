@@ -13,8 +13,6 @@ from moorings_core.base.component_helpers.egress_addresses import EgressRequest,
 from moorings_core.client.events import EventType
 from moorings_core.ports.network import EGRESS_ADDRESSES, EGRESS_HELD, Peer
 
-ANNOTATION = EGRESS_ADDRESSES
-
 
 @dataclass(frozen=True, slots=True)
 class Gateway:
@@ -67,7 +65,7 @@ def choose(request: EgressRequest, version: int, gateways: Mapping[str, Gateway]
 def pod_notices(namespace: str, request: EgressRequest, version: int, gateway: Gateway | None) -> Iterator[Notice]:
     """Yield the warnings for a namespace that has pods of an IP version on this node."""
     if request.problem:
-        yield Notice(namespace, "Warning", "InvalidEgressAddress", f"annotation {ANNOTATION}: {request.problem}")
+        yield Notice(namespace, "Warning", "InvalidEgressAddress", f"annotation {EGRESS_ADDRESSES}: {request.problem}")
     if not applies(request, version):
         message = f"no IPv{version} egress address is listed, so IPv{version} traffic leaves with the address of each pod's node"
         yield Notice(namespace, "Warning", "EgressAddressMissing", message)

@@ -24,18 +24,17 @@ from moorings_core.processes.standalone.connection import wait_for_addresses
 from moorings_core.processes.standalone.network_condition import keep_available
 
 from . import install, uplink
-from .component import boot_id
+from .component import CALM, boot_id, listen_to_rules
 from .flows import aggregated_api
 from .ipam import Ipam
 from .journal import Journal
 from .masquerade import Masquerade
-from .nat_rules import TABLE, zones_of
+from .nat_rules import zones_of
 from .pod_network import PodNetwork
 from .server import Server
 
 log = get_logger(__name__)
 PERIOD = 2.0
-CALM = 0.25
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,7 +78,7 @@ async def serve(options: Options) -> None:
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(network.neighbours.run())
             tasks.create_task(_listen(monitor, changed))
-            tasks.create_task(_listen_to_rules(rules, changed))
+            tasks.create_task(listen_to_rules(rules, changed))
             while True:
                 await is_set_within(changed, PERIOD)
                 changed.clear()
@@ -101,13 +100,6 @@ async def _listen(monitor: Monitor, changed: asyncio.Event) -> None:
         await monitor.changed()
         await asyncio.sleep(CALM)
         changed.set()
-
-
-async def _listen_to_rules(monitor: nftables.Monitor, changed: asyncio.Event) -> None:
-    while True:
-        if any(change.table in ("", TABLE) for change in await monitor.changes()):
-            changed.set()
-        await asyncio.sleep(CALM)
 
 
 async def _keep(options: Options, network: PodNetwork, masquerade: Masquerade) -> None:

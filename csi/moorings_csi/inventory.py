@@ -6,7 +6,6 @@ from collections.abc import Mapping, Sequence
 
 from moorings_core.base.component_helpers.claim_records import CREATED, MAX_FIELDS, NAME, VALUE
 from moorings_core.base.protos import csi_pb2 as csi
-from moorings_core.base.values.lenient import json_object
 
 from .errors import InvalidRequest
 from .messages import require
@@ -21,11 +20,6 @@ def claim_of(request: csi.ControllerModifyVolumeRequest) -> dict[str, str]:
             f"a claim's record has at most {MAX_FIELDS} fields, with names like {NAME.pattern} and values like {VALUE.pattern}"
         )
     return claim
-
-
-def decode(text: str | bytes) -> dict[str, str]:
-    """Return a record that is stored as JSON. A damaged one counts as none, so that its volume is still listed."""
-    return json_object(text)
 
 
 def entry(volume: csi.Volume, claim: Mapping[str, str], created: float, attached: Sequence[str] = ()) -> csi.ListVolumesResponse.Entry:

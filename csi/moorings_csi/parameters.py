@@ -240,3 +240,8 @@ EXTERNAL = Declaration(
     needs=device_needs(FS_TYPES),
     implementation="moorings_csi.external",
 )
+
+
+def driver_name(backend: str, parameters: Mapping[str, Any]) -> str:
+    """Return the name of a backend's driver; another one is given where the volumes of a vendor's driver are taken over."""
+    return str(parameters.get("driver") or f"{backend}.csi.moorings.dev")

@@ -71,9 +71,7 @@ def _proxies(value: Any) -> str:
     if not isinstance(value, (list, tuple)) or len(value) > MAX_TRUSTED_PROXIES:
         return f"expected a list of at most {MAX_TRUSTED_PROXIES} addresses or ranges, such as [10.0.0.0/24]"
     for text in value:
-        try:
-            ip_network(str(text).replace("%", " "))  # HAProxy takes no IPv6 zone
-        except ValueError:
+        if not accepts(ip_network, str(text).replace("%", " ")):  # HAProxy takes no IPv6 zone
             return f"{text!r} is not an address or a range such as 10.0.0.0/24"
     return ""
 

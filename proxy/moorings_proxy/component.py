@@ -18,7 +18,7 @@ from moorings_core.client.shared_informer import SharedInformer
 from moorings_core.kernel import malloc_trim
 from moorings_core.ports.backend import require_base
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.objects import Key, Object
+from moorings_core.ports.objects import Key, Object, key_of
 from moorings_core.ports.proxy import Delta, Proxy, ProxyError, ProxySettings, ServiceEntry
 from moorings_core.ports.simulation import REAL_NODES
 
@@ -326,7 +326,7 @@ class ProxyComponent:
         self._woken.set()
 
     def _service_changed(self, old: Object | None, new: Object | None) -> None:
-        self._touch(_key(new or old))
+        self._touch(key_of(new or old or {}))
         self._recheck(self._external_ips.affected_by(old, new))
 
     def _slice_changed(self, old: Object | None, new: Object | None) -> None:
@@ -335,7 +335,7 @@ class ProxyComponent:
         names = {text for obj in (old, new) if obj for text in _service_of(obj)}
         for text in names:
             name = Key(*text.split("/", 1))
-            self._entries.note(name, _key(new or old).name)
+            self._entries.note(name, key_of(new or old or {}).name)
             self._touch(name, slices=1)
             if name == API_SERVICE:
                 self._recheck(self._external_ips.users())
@@ -348,11 +348,6 @@ class ProxyComponent:
             self._place = place
             for name in self._services.items:
                 self._touch(name)
-
-
-def _key(obj: Object | None) -> Key:
-    metadata = (obj or {})["metadata"]
-    return Key(metadata.get("namespace", ""), metadata["name"])
 
 
 def _service_of(piece: Object) -> list[str]:

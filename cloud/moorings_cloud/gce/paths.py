@@ -6,6 +6,8 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any, NamedTuple
 
+from moorings_core.base.values.lenient import json_object
+
 Json = dict[str, Any]
 """A resource as the API has it"""
 URL = "https://www.googleapis.com/compute/v1/"
@@ -83,12 +85,7 @@ class Mark(NamedTuple):
 
 def mark_of(resource: Mapping[str, Any]) -> Mark:
     """Return the mark of a resource, an empty one for those of others."""
-    try:
-        values = json.loads(resource.get("description") or "{}")
-    except ValueError:
-        values = {}
-    if not isinstance(values, dict):
-        return Mark("", "")
+    values = json_object(resource.get("description"))
     return Mark(*(str(values.get(name) or "") for name in (CLUSTER, STACK, RESOURCE)))
 
 

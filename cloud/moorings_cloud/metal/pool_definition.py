@@ -8,6 +8,7 @@ import asyncio
 from collections.abc import Callable
 
 from moorings_core.base.log import get_logger
+from moorings_core.client.lookup import find
 from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS
 from moorings_core.ports.client import Client
 from moorings_core.ports.conditions import is_true
@@ -108,7 +109,7 @@ async def ensure_definition(
     while True:
         try:
             await _write(client, wanted, is_ours)
-            while not _is_served(stored := await client.get(CUSTOM_RESOURCE_DEFINITIONS, name)):
+            while not is_true(stored := await client.get(CUSTOM_RESOURCE_DEFINITIONS, name), "Established"):
                 await asyncio.sleep(POLL_SECONDS)
             return stored
         except (AlreadyExists, Conflict, NotFound):
@@ -119,14 +120,9 @@ async def ensure_definition(
 
 
 async def _write(client: Client, wanted: Object, is_ours: Callable[[Object], bool]) -> None:
-    try:
-        stored = await client.get(CUSTOM_RESOURCE_DEFINITIONS, name_of(wanted))
-    except NotFound:
+    stored = await find(client, CUSTOM_RESOURCE_DEFINITIONS, name_of(wanted))
+    if stored is None:
         await client.create(CUSTOM_RESOURCE_DEFINITIONS, wanted)
         return
     if stored["spec"]["versions"] != wanted["spec"]["versions"] and is_ours(stored):
         await client.update(CUSTOM_RESOURCE_DEFINITIONS, {**stored, "spec": {**stored["spec"], "versions": wanted["spec"]["versions"]}})
-
-
-def _is_served(stored: Object) -> bool:
-    return is_true(stored, "Established")

@@ -15,8 +15,9 @@ from moorings_core.ports.node import NodeContext
 from moorings_core.ports.storage import ControllerContext
 from moorings_csi import encryption, luks, requirements
 from moorings_csi.errors import StorageError
+from moorings_csi.parameters import driver_name
 
-from .parameters import FUSE_CLIENT, POOL, RBD_DAEMON, TOOLS, driver_name
+from .parameters import FUSE_CLIENT, POOL, RBD_DAEMON, TOOLS
 
 if TYPE_CHECKING:
     from moorings_csi.ledger import Role

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from functools import partial
 
 from moorings_core.base.protos import csi_pb2 as csi
+from moorings_core.base.values.lenient import json_object
 from moorings_csi import capabilities, inventory, room
 from moorings_csi.disks import luks_volumes, volume_request
 from moorings_csi.disks.operations import Operations, storage_call
@@ -124,7 +125,7 @@ class Controller:
         entries = []
         for listed in await storage_call(partial(self._volumes.scan, ceph, place)):
             volume = csi.Volume(volume_id=str(listed.id), capacity_bytes=listed.size)
-            entries.append(inventory.entry(volume, inventory.decode(listed.claim), listed.created))
+            entries.append(inventory.entry(volume, json_object(listed.claim), listed.created))
         return csi.ListVolumesResponse(entries=entries)
 
     def _unsupported(self, wanted: Sequence[csi.VolumeCapability]) -> str:

@@ -21,6 +21,7 @@ from moorings_csi.disks.operations import Operations
 from moorings_csi.errors import StorageError
 from moorings_csi.identity import Identity
 from moorings_csi.ledger import Role
+from moorings_csi.parameters import driver_name
 from moorings_csi.pool import Features
 from moorings_csi.registration import registered, until_deleted
 from moorings_csi.server import Service, serving
@@ -34,7 +35,7 @@ from .directories import Directories
 from .freeze_node import NodeFreezer
 from .group_controller import GroupController
 from .mappings import Mappings
-from .parameters import DIRECTORY, FILESYSTEM, SECRETS, driver_name, monitors_of
+from .parameters import DIRECTORY, FILESYSTEM, SECRETS, monitors_of
 from .rbd_node import RbdNode
 
 log = get_logger(__name__)

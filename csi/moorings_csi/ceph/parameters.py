@@ -1,7 +1,7 @@
 """`storage[].parameters` of the backends `ceph` and `cephfs`."""
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -34,11 +34,6 @@ def monitors_of(value: Any) -> tuple[str, ...]:
     """Return the monitors of a list, or of a text with commas."""
     words = value if isinstance(value, list | tuple) else str(value or "").split(",")
     return tuple(filter(None, (str(word).strip() for word in words)))
-
-
-def driver_name(backend: str, parameters: Mapping[str, Any]) -> str:
-    """Return the name under which a backend registers."""
-    return str(parameters.get("driver") or f"{backend}.csi.moorings.dev")
 
 
 @shaped(Either((TEXTS, TEXT)))

@@ -12,8 +12,9 @@ from moorings_core.ports.node import NodeContext
 from moorings_core.ports.storage import ControllerContext
 from moorings_csi import luks, requirements
 from moorings_csi.errors import StorageError
+from moorings_csi.parameters import driver_name
 
-from .driver import DiskDriver, name_of
+from .driver import DiskDriver
 from .halves import ControllerHalf, NodeHalf
 from .luks_volumes import switch_of
 
@@ -27,7 +28,7 @@ class DiskBackend:
     def create(self, context: NodeContext, parameters: Mapping[str, Any]) -> DiskDriver | NodeHalf:
         """Return the driver of this node."""
         given = self._with_cloud(context.config.cloud, parameters)
-        socket = context.sockets / "plugins" / name_of(self.name, given) / "csi.sock"
+        socket = context.sockets / "plugins" / driver_name(self.name, given) / "csi.sock"
         registry = context.sockets / "plugins_registry"
         whole = DiskDriver(self.name, context.name, socket, registry, client=context.client, parameters=given)
         return NodeHalf(whole, context.client) if self._is_split() else whole

@@ -20,6 +20,7 @@ from moorings_core.ports.objects import uid_of
 from moorings_csi.errors import StorageError
 from moorings_csi.identity import Identity
 from moorings_csi.ledger import Role
+from moorings_csi.parameters import driver_name
 from moorings_csi.registration import registered, until_deleted
 from moorings_csi.server import Service, serving
 
@@ -52,7 +53,7 @@ class DiskDriver:
     @property
     def name(self) -> str:
         """The driver's name, as classes and CSINode have it."""
-        return name_of(self.backend, self.parameters)
+        return driver_name(self.backend, self.parameters)
 
     async def run(self) -> None:
         """Serve until cancelled. Raises StorageError, ApiError, BrokenBackend."""
@@ -99,8 +100,3 @@ def identity_service(name: str, role: Role, disks: NodeDisks) -> Service:
     """Return the Identity service of a driver for disks."""
     features = volume_request.features(shared="multi_attach" in disks.features)
     return IDENTITY, Identity(name, VERSION, role, features, "ext4", constrained=True)
-
-
-def name_of(backend: str, parameters: Mapping[str, Any]) -> str:
-    """Return the name of a backend's driver; another one is given where the volumes of a vendor's driver are taken over."""
-    return str(parameters.get("driver") or f"{backend}.csi.moorings.dev")

@@ -5,6 +5,7 @@ import re
 from functools import partial
 from typing import Any
 
+from moorings_core.base.values.lenient import accepts
 from moorings_core.config import parameter_types
 from moorings_core.config.parameter_types import TEXT, shaped
 from moorings_core.ports.needs import Need
@@ -19,11 +20,8 @@ CLIENT = Need("nfs", ["mount.nfs"], ["nfs-common"], kernel_module="nfs")
 @shaped(TEXT)
 def check_server(value: Any) -> str:
     """Take a host name or an address."""
-    try:
-        ipaddress.ip_address(str(value))
-    except ValueError:
-        if not re.fullmatch(r"[A-Za-z0-9_][-A-Za-z0-9_.]{0,252}", str(value)):
-            return f"expected a host name or an address without port or path, got {value!r}"
+    if not accepts(ipaddress.ip_address, str(value)) and not re.fullmatch(r"[A-Za-z0-9_][-A-Za-z0-9_.]{0,252}", str(value)):
+        return f"expected a host name or an address without port or path, got {value!r}"
     return ""
 
 

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 from tests.stored_data.copies import opens
 
-from moorings_csi import inventory
+from moorings_core.base.values.lenient import json_object
 from moorings_csi.ceph.directories import DATA, Directories
 from moorings_csi.ceph.volumes import NewVolume, parse_id
 
@@ -42,7 +42,7 @@ def id_of(stored, kind):
 def test_a_volume_that_has_grown(stored, directories):
     [listed] = directories.scan(None, "shared")
     assert (listed.id, listed.size) == (id_of(stored, "volume"), 64 * MIB)
-    assert inventory.decode(listed.claim) == (CLAIM if stored.since("0.4.0") else {})
+    assert json_object(listed.claim) == (CLAIM if stored.since("0.4.0") else {})
     assert stored.text(f"volumes/{listed.id.name}/{DATA}/word") == "orders\n"
 
 
