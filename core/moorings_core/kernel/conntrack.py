@@ -14,7 +14,7 @@ from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
-from . import sysctl
+from . import netlink, sysctl
 from .namespaces import call_in
 from .nftables import wire
 from .socket_buffers import SO_RCVBUFFORCE, force_buffer
@@ -82,16 +82,16 @@ class Conntrack:
 
         family is socket.AF_INET or AF_INET6. Raises OSError. Kernel 5.8 and later filter; an older one returns all.
         """
-        flags, ip, proto = FILTER_PROTOCOL, b"", wire.attribute(1, bytes([protocol]))
+        flags, ip, proto = FILTER_PROTOCOL, b"", netlink.attribute(1, bytes([protocol]))
         if destination and family == socket.AF_INET:  # many kernels invert the match of IPv6 addresses (ctnetlink_filter_match_tuple)
             flags |= FILTER_DESTINATION_IP
-            ip = wire.attribute(2, socket.inet_pton(family, destination))
+            ip = netlink.attribute(2, socket.inet_pton(family, destination))
         if port:
             flags |= FILTER_DESTINATION_PORT
-            proto += wire.attribute(3, struct.pack(">H", port))
-        tuple_ = wire.nested(TUPLE_ORIGINAL, wire.nested(1, ip) if ip else b"", wire.nested(2, proto))
-        body = tuple_ + wire.nested(FILTER, wire.attribute(1, struct.pack("=I", flags)))
-        found = (_flow(m.body, m.family) for m in self._ask(GET, wire.F_DUMP, family, body))
+            proto += netlink.attribute(3, struct.pack(">H", port))
+        tuple_ = netlink.nested(TUPLE_ORIGINAL, netlink.nested(1, ip) if ip else b"", netlink.nested(2, proto))
+        body = tuple_ + netlink.nested(FILTER, netlink.attribute(1, struct.pack("=I", flags)))
+        found = (_flow(m.body, m.family) for m in self._ask(GET, netlink.F_DUMP, family, body))
         return [
             flow
             for flow in found
@@ -102,7 +102,7 @@ class Conntrack:
 
     def sample(self, count: int) -> list[Flow]:
         """Return some flows of any family and protocol, in the order of the kernel's hash table. Close the socket next. Raises OSError."""
-        return [_flow(message.body, message.family) for message in islice(self._ask(GET, wire.F_DUMP, socket.AF_UNSPEC, b""), count)]
+        return [_flow(message.body, message.family) for message in islice(self._ask(GET, netlink.F_DUMP, socket.AF_UNSPEC, b""), count)]
 
     def flows_of(self, address: str) -> list[Flow]:
         """Return the flows of any protocol that an address has started or answers. Raises OSError.
@@ -111,32 +111,32 @@ class Conntrack:
         """
         family = socket.AF_INET6 if ":" in address else socket.AF_INET
         packed = socket.inet_pton(family, address)
-        source = wire.nested(1, wire.attribute(1, packed))
+        source = netlink.nested(1, netlink.attribute(1, packed))
         filters = [
-            wire.nested(direction, source) + wire.nested(FILTER, wire.attribute(direction, struct.pack("=I", FILTER_SOURCE_IP)))
+            netlink.nested(direction, source) + netlink.nested(FILTER, netlink.attribute(direction, struct.pack("=I", FILTER_SOURCE_IP)))
             for direction in (TUPLE_ORIGINAL, TUPLE_REPLY)
         ]
-        dumps = (self._ask(GET, wire.F_DUMP, family, body) for body in (filters if family == socket.AF_INET else [b""]))
+        dumps = (self._ask(GET, netlink.F_DUMP, family, body) for body in (filters if family == socket.AF_INET else [b""]))
         flows = (_flow(message.body, family) for dump in dumps for message in dump if packed in message.body)
         return [flow for flow in flows if socket.inet_ntop(family, packed) in (flow.original.source, flow.reply.source)]
 
     def marked(self, bits: int) -> list[Flow]:
         """Return the flows whose mark has these bits set (CTA_MARK, CTA_MARK_MASK). Raises OSError."""
-        body = wire.attribute(8, struct.pack(">I", bits)) + wire.attribute(21, struct.pack(">I", bits))
+        body = netlink.attribute(8, struct.pack(">I", bits)) + netlink.attribute(21, struct.pack(">I", bits))
         families = (socket.AF_INET, socket.AF_INET6)
-        return [_flow(message.body, family) for family in families for message in self._ask(GET, wire.F_DUMP, family, body)]
+        return [_flow(message.body, family) for family in families for message in self._ask(GET, netlink.F_DUMP, family, body)]
 
     def unanswered(self) -> list[Flow]:
         """Return the TCP flows that have had no reply. Raises OSError.
 
         Kernels before 5.15 ignore the filter by status.
         """
-        body = wire.nested(TUPLE_ORIGINAL, wire.nested(2, wire.attribute(1, bytes([socket.IPPROTO_TCP]))))
-        body += wire.nested(FILTER, wire.attribute(1, struct.pack("=I", FILTER_PROTOCOL)))
-        body += wire.attribute(STATUS, struct.pack(">I", 0)) + wire.attribute(STATUS_MASK, struct.pack(">I", SEEN_REPLY))
+        body = netlink.nested(TUPLE_ORIGINAL, netlink.nested(2, netlink.attribute(1, bytes([socket.IPPROTO_TCP]))))
+        body += netlink.nested(FILTER, netlink.attribute(1, struct.pack("=I", FILTER_PROTOCOL)))
+        body += netlink.attribute(STATUS, struct.pack(">I", 0)) + netlink.attribute(STATUS_MASK, struct.pack(">I", SEEN_REPLY))
         flows = []
         for family in (socket.AF_INET, socket.AF_INET6):
-            for message in self._ask(GET, wire.F_DUMP, family, body):
+            for message in self._ask(GET, netlink.F_DUMP, family, body):
                 if not int.from_bytes(wire.attribute_map(message.body)[STATUS], "big") & SEEN_REPLY:
                     flows.append(_flow(message.body, family))
         return [flow for flow in flows if flow.original.protocol == socket.IPPROTO_TCP]
@@ -161,19 +161,19 @@ class Conntrack:
         return count
 
     def _ask_about(self, kind: int, flow: Flow) -> list[wire.Message]:
-        return list(self._ask(kind, wire.F_ACK, flow.family, wire.attribute(TUPLE_ORIGINAL | wire.NESTED, flow.raw)))
+        return list(self._ask(kind, netlink.F_ACK, flow.family, netlink.attribute(TUPLE_ORIGINAL | netlink.NESTED, flow.raw)))
 
     def _ask(self, kind: int, flags: int, family: int, body: bytes) -> Iterator[wire.Message]:
         self._sequence += 1
-        head = struct.pack("=IHHII", wire.HEADER_LENGTH + len(body), SUBSYSTEM | kind, flags | wire.F_REQUEST, self._sequence, 0)
+        head = struct.pack("=IHHII", wire.HEADER_LENGTH + len(body), SUBSYSTEM | kind, flags | netlink.F_REQUEST, self._sequence, 0)
         self._socket.send(head + struct.pack(">BBH", family, 0, 0) + body)
         while True:
             for answer in wire.messages(self._socket.recv(1 << 17)):
                 if answer.sequence != self._sequence:
                     continue
-                if answer.type == wire.NLMSG_DONE:
+                if answer.type == netlink.NLMSG_DONE:
                     return
-                if answer.type == wire.NLMSG_ERROR:
+                if answer.type == netlink.NLMSG_ERROR:
                     number = -int(struct.unpack_from("=i", answer.body)[0])
                     if number:
                         raise OSError(number, os.strerror(number))

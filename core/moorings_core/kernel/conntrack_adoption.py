@@ -7,8 +7,8 @@ import errno
 import socket
 from contextlib import suppress
 
+from . import netlink
 from .conntrack import GET, PROTOINFO, TUPLE_ORIGINAL, TUPLE_REPLY, Conntrack, Flow, Tuple, _flow
-from .nftables import wire
 
 NEW = 0
 CREATE_ONLY = 0x400 | 0x200
@@ -33,10 +33,10 @@ class AdoptingConntrack(Conntrack):
         entry = original + _encoded(TUPLE_REPLY, _reversed(connection), family) + _established(seconds)
         for _ in range(TRIES):  # a packet may bring the guess back between two calls
             with suppress(FileExistsError):
-                list(self._ask(NEW, wire.F_ACK | CREATE_ONLY, family, entry))
+                list(self._ask(NEW, netlink.F_ACK | CREATE_ONLY, family, entry))
                 return
             with suppress(FileNotFoundError):
-                [known] = (_flow(answer.body, family) for answer in self._ask(GET, wire.F_ACK, family, original))
+                [known] = (_flow(answer.body, family) for answer in self._ask(GET, netlink.F_ACK, family, original))
                 if not _is_wrong_guess(known, connection):
                     return self._confirm(known, connection, original + _established(seconds))
                 self.delete([known])
@@ -45,7 +45,7 @@ class AdoptingConntrack(Conntrack):
     def _confirm(self, known: Flow, connection: Tuple, update: bytes) -> None:
         """An entry that has seen only requests would expire within minutes."""
         if (known.original, known.reply) == (connection, _reversed(connection)) and not known.closed:
-            list(self._ask(NEW, wire.F_ACK, known.family, update))
+            list(self._ask(NEW, netlink.F_ACK, known.family, update))
 
 
 def _is_wrong_guess(known: Flow, connection: Tuple) -> bool:
@@ -58,13 +58,15 @@ def _reversed(direction: Tuple) -> Tuple:
 
 def _encoded(kind: int, direction: Tuple, family: int) -> bytes:
     first = 1 if family == socket.AF_INET else 3
-    source = wire.attribute(first, socket.inet_pton(family, direction.source))
-    destination = wire.attribute(first + 1, socket.inet_pton(family, direction.destination))
-    ports = wire.attribute(2, direction.source_port.to_bytes(2)) + wire.attribute(3, direction.destination_port.to_bytes(2))
-    return wire.nested(kind, wire.nested(1, source, destination), wire.nested(2, wire.attribute(1, bytes([direction.protocol])), ports))
+    source = netlink.attribute(first, socket.inet_pton(family, direction.source))
+    destination = netlink.attribute(first + 1, socket.inet_pton(family, direction.destination))
+    ports = netlink.attribute(2, direction.source_port.to_bytes(2)) + netlink.attribute(3, direction.destination_port.to_bytes(2))
+    return netlink.nested(
+        kind, netlink.nested(1, source, destination), netlink.nested(2, netlink.attribute(1, bytes([direction.protocol])), ports)
+    )
 
 
 def _established(seconds: int) -> bytes:
-    tcp = wire.nested(1, wire.attribute(1, ESTABLISHED), wire.attribute(4, BE_LIBERAL), wire.attribute(5, BE_LIBERAL))
-    status = wire.attribute(STATUS, (SEEN_REPLY | ASSURED | CONFIRMED).to_bytes(4))
-    return status + wire.attribute(TIMEOUT, seconds.to_bytes(4)) + wire.nested(PROTOINFO, tcp)
+    tcp = netlink.nested(1, netlink.attribute(1, ESTABLISHED), netlink.attribute(4, BE_LIBERAL), netlink.attribute(5, BE_LIBERAL))
+    status = netlink.attribute(STATUS, (SEEN_REPLY | ASSURED | CONFIRMED).to_bytes(4))
+    return status + netlink.attribute(TIMEOUT, seconds.to_bytes(4)) + netlink.nested(PROTOINFO, tcp)

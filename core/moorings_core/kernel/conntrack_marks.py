@@ -11,6 +11,7 @@ from contextlib import suppress
 from functools import reduce
 from operator import and_
 
+from . import netlink
 from .conntrack import GET, TUPLE_ORIGINAL, Conntrack
 from .nftables import wire
 
@@ -33,14 +34,14 @@ class MarkingConntrack(Conntrack):
                 return
             for family, identity in found:
                 with suppress(FileNotFoundError):
-                    list(self._ask(NEW, wire.F_ACK, family, identity + clearing))
+                    list(self._ask(NEW, netlink.F_ACK, family, identity + clearing))
         raise OSError(errno.EBUSY, "connections keep getting the marks that were cleared")
 
     def _having(self, values: AbstractSet[int], mask: int) -> Iterator[tuple[int, bytes]]:
         """Yield the family of each such connection, and the attributes that identify it."""
         common = reduce(and_, values)
-        for message in self._ask(GET, wire.F_DUMP, socket.AF_UNSPEC, wire.number(MARK, common) + wire.number(MARK_MASK, common)):
+        for message in self._ask(GET, netlink.F_DUMP, socket.AF_UNSPEC, wire.number(MARK, common) + wire.number(MARK_MASK, common)):
             parts = wire.attribute_map(message.body)
             if int.from_bytes(parts.get(MARK, b"")) & mask in values:
-                zone = wire.attribute(ZONE, parts[ZONE]) if ZONE in parts else b""
-                yield message.family, wire.nested(TUPLE_ORIGINAL, parts[TUPLE_ORIGINAL]) + zone
+                zone = netlink.attribute(ZONE, parts[ZONE]) if ZONE in parts else b""
+                yield message.family, netlink.nested(TUPLE_ORIGINAL, parts[TUPLE_ORIGINAL]) + zone

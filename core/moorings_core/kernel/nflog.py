@@ -8,6 +8,7 @@ import socket
 import struct
 from typing import NamedTuple
 
+from . import netlink
 from .conntrack import NETLINK_NETFILTER, Tuple
 from .namespaces import call_in
 from .nftables import wire
@@ -62,14 +63,14 @@ class LogGroup:
         force_buffer(self._socket, SO_RCVBUFFORCE, BUFFER_BYTES)
         self._socket.setsockopt(SOL_NETLINK, NETLINK_NO_ENOBUFS, 1)
         body = struct.pack("!BBH", 0, 0, number)
-        body += wire.attribute(CFG_CMD, bytes([CMD_BIND]))
-        body += wire.attribute(CFG_MODE, struct.pack("!IBx", HEADER_BYTES, COPY_PACKET))
+        body += netlink.attribute(CFG_CMD, bytes([CMD_BIND]))
+        body += netlink.attribute(CFG_MODE, struct.pack("!IBx", HEADER_BYTES, COPY_PACKET))
         body += wire.number(CFG_NLBUFSIZ, BATCH_BYTES)
         body += wire.number(CFG_TIMEOUT, BATCH_CENTISECONDS)
-        body += wire.attribute(CFG_FLAGS, struct.pack("!H", F_SEQ))
-        self._socket.send(struct.pack("=IHHII", 16 + len(body), MSG_CONFIG, wire.F_REQUEST | wire.F_ACK, 0, 0) + body)
+        body += netlink.attribute(CFG_FLAGS, struct.pack("!H", F_SEQ))
+        self._socket.send(struct.pack("=IHHII", 16 + len(body), MSG_CONFIG, netlink.F_REQUEST | netlink.F_ACK, 0, 0) + body)
         answer = next(wire.messages(self._socket.recv(BATCH_BYTES)))
-        if answer.type == wire.NLMSG_ERROR and (error := -struct.unpack_from("=i", answer.body)[0]):
+        if answer.type == netlink.NLMSG_ERROR and (error := -struct.unpack_from("=i", answer.body)[0]):
             raise OSError(error, os.strerror(error), f"NFLOG group {number}")
         self._socket.setblocking(False)
 

@@ -8,6 +8,7 @@ import os
 import socket
 import struct
 
+from . import netlink
 from .namespaces import call_in
 from .rtnetlink import wire
 from .socket_buffers import SO_RCVBUFFORCE, force_buffer
@@ -53,12 +54,12 @@ class Queue:
     def _bind(self) -> None:
         force_buffer(self._socket, SO_RCVBUFFORCE, BUFFER_BYTES)
         self._socket.setsockopt(SOL_NETLINK, NETLINK_NO_ENOBUFS, 1)
-        settings = wire.attribute(CFG_CMD, struct.pack("!BxH", CMD_BIND, 0))
-        settings += wire.attribute(CFG_PARAMS, struct.pack("!IB", _IP_HEADER.size, COPY_PACKET))
-        settings += wire.attribute(CFG_QUEUE_MAXLEN, struct.pack("!I", CAPACITY))
-        self._socket.send(wire.message(MSG_CONFIG, wire.F_ACK, 0, self._header + settings))
+        settings = netlink.attribute(CFG_CMD, struct.pack("!BxH", CMD_BIND, 0))
+        settings += netlink.attribute(CFG_PARAMS, struct.pack("!IB", _IP_HEADER.size, COPY_PACKET))
+        settings += netlink.attribute(CFG_QUEUE_MAXLEN, struct.pack("!I", CAPACITY))
+        self._socket.send(wire.message(MSG_CONFIG, netlink.F_ACK, 0, self._header + settings))
         answer = next(wire.messages(self._socket.recv(4096)))
-        if answer.type == wire.NLMSG_ERROR and (number := -struct.unpack_from("=i", answer.body)[0]):
+        if answer.type == netlink.NLMSG_ERROR and (number := -struct.unpack_from("=i", answer.body)[0]):
             raise OSError(number, os.strerror(number), "NFQUEUE")
         self._socket.setblocking(False)
 
@@ -89,7 +90,7 @@ class Queue:
         self._decide(MSG_VERDICT, NF_DROP, packet_id)
 
     def _decide(self, kind: int, verdict: int, packet_id: bytes) -> None:
-        self._socket.send(wire.message(kind, 0, 0, self._header + wire.attribute(VERDICT_HDR, verdict.to_bytes(4) + packet_id)))
+        self._socket.send(wire.message(kind, 0, 0, self._header + netlink.attribute(VERDICT_HDR, verdict.to_bytes(4) + packet_id)))
 
     def has_interface(self, index: int) -> bool:
         """Whether the queue's namespace has an interface. Source: netdevice(7), whose calls work on any socket."""

@@ -6,7 +6,7 @@ The kernel segments a packet and completes its checksum before it is read. Sourc
 import struct
 from functools import cache
 
-from . import nfqueue
+from . import netlink, nfqueue
 from .namespaces import call_in_new
 from .nftables import libnftables
 from .nftables import wire as nftables
@@ -24,7 +24,7 @@ class EditingQueue(nfqueue.Queue):
 
     def _bind(self) -> None:
         super()._bind()
-        settings = wire.attribute(nfqueue.CFG_PARAMS, struct.pack("!IB", MAX_PACKET_BYTES, nfqueue.COPY_PACKET))
+        settings = netlink.attribute(nfqueue.CFG_PARAMS, struct.pack("!IB", MAX_PACKET_BYTES, nfqueue.COPY_PACKET))
         self._socket.send(wire.message(nfqueue.MSG_CONFIG, 0, 0, self._header + settings))
 
     def read(self, limit: int) -> list[tuple[bytes, bytes]]:
@@ -47,8 +47,8 @@ class EditingQueue(nfqueue.Queue):
 
     def accept_as(self, packet_id: bytes, content: bytes) -> None:
         """Let a packet go on with other content. Its receiver verifies the checksums."""
-        verdict = wire.attribute(nfqueue.VERDICT_HDR, nfqueue.NF_ACCEPT.to_bytes(4) + packet_id)
-        self._socket.send(wire.message(nfqueue.MSG_VERDICT, 0, 0, self._header + verdict + wire.attribute(PAYLOAD, content)))
+        verdict = netlink.attribute(nfqueue.VERDICT_HDR, nfqueue.NF_ACCEPT.to_bytes(4) + packet_id)
+        self._socket.send(wire.message(nfqueue.MSG_VERDICT, 0, 0, self._header + verdict + netlink.attribute(PAYLOAD, content)))
 
 
 def to_queue(number: int) -> bytes:
@@ -58,9 +58,9 @@ def to_queue(number: int) -> bytes:
     Source: linux/netfilter/nf_tables_compat.h; xt_NFQUEUE.h, revision 0; net/netfilter/x_tables.c, xt_prefix.
     """
     if _has_queue_expression():
-        return nftables.text(1, "queue") + nftables.nested(2, nftables.attribute(1, number.to_bytes(2)))
-    target = (nftables.text(1, "NFQUEUE"), nftables.number(2, 0), nftables.attribute(3, struct.pack("=H6x", number)))
-    return nftables.text(1, "target") + nftables.nested(2, *target)
+        return netlink.text(1, "queue") + netlink.nested(2, netlink.attribute(1, number.to_bytes(2)))
+    target = (netlink.text(1, "NFQUEUE"), nftables.number(2, 0), netlink.attribute(3, struct.pack("=H6x", number)))
+    return netlink.text(1, "target") + netlink.nested(2, *target)
 
 
 @cache

@@ -6,6 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from moorings_core.kernel import netlink
 from moorings_core.kernel.nftables import Batch, ChainSpec, SetSpec, goto, wire
 from moorings_core.kernel.nftables.batch import MAX_BYTES, element_encoder
 
@@ -42,7 +43,7 @@ def test_elements_of_different_shapes_are_parsed() -> None:
     lists = b"".join(message.body for message in decoded(batch)[1:-1])
     every = b"".join(lists[start:end] for kind, start, end in wire.attributes(lists) if kind == 3)
     assert every
-    found = list(wire.elements(wire.attribute(3, every)))
+    found = list(wire.elements(netlink.attribute(3, every)))
     assert found == [(one, b"1" * 8), (two, b"2" * 8), (three, b"3" * 8), (one, b""), (two, b""), (longer, b"4" * 8)]
 
 
@@ -75,7 +76,7 @@ def test_only_the_last_operation_asks_for_an_answer_and_begin_names_the_subsyste
     batch.add_elements(SET, [(b"abcd", b"")])
     raw = batch.encode(7, generation=9)
     messages = list(wire.messages(raw))
-    assert [bool(m.flags & wire.F_ACK) for m in messages] == [False, False, True, False]
+    assert [bool(m.flags & netlink.F_ACK) for m in messages] == [False, False, True, False]
     assert (messages[0].type, messages[-1].type) == (wire.BATCH_BEGIN, wire.BATCH_END)
     assert wire.attribute_map(messages[0].body) == {1: struct.pack(">I", 9)}
     assert raw[18:20] == struct.pack(">H", 10)
@@ -86,7 +87,7 @@ def test_only_the_last_operation_asks_for_an_answer_and_begin_names_the_subsyste
 def test_elements_are_packed_as_measured(spec: SetSpec, size: int) -> None:
     element = element_encoder(spec)(bytes(spec.key_length), goto("a") if spec.kind == "verdicts" else bytes(spec.data_length))
     length, kind = struct.unpack_from("=HH", element)
-    assert kind == 1 | wire.NESTED
+    assert kind == 1 | netlink.NESTED
     assert length == len(element) == size
 
 

@@ -8,8 +8,11 @@ from dataclasses import dataclass
 from errno import ENOENT
 from typing import Literal
 
+from moorings_core.kernel import netlink
+from moorings_core.kernel.netlink import attribute, nested, text
+
 from . import modules, wire
-from .wire import ElementError, attribute, message, nested, number, text
+from .wire import ElementError, message, number
 
 MAX_BYTES = 60_000
 """Of elements in one message: NFTA_SET_ELEM_LIST_ELEMENTS is one attribute, whose length is 16 bits."""
@@ -74,7 +77,7 @@ class Batch:
         if spec.bounds:
             pairs.sort(key=_place_of_bound)
         parts = [encode(key, data) for key, data in pairs]
-        self._elements(spec, wire.NEWSETELEM, wire.F_CREATE, "add element", [key for key, _ in pairs], parts)
+        self._elements(spec, wire.NEWSETELEM, netlink.F_CREATE, "add element", [key for key, _ in pairs], parts)
 
     def delete_elements(self, spec: SetSpec, keys: Iterable[bytes]) -> None:
         """Delete elements by key. An absent one fails the transaction with ENOENT."""
@@ -90,7 +93,7 @@ class Batch:
     def add_chain(self, spec: ChainSpec) -> None:
         """Add a chain; one that is there already stays as it is."""
         body = text(1, spec.table) + text(3, spec.name)
-        self._append(_Operation(f"add chain {spec.name}", _builder(wire.NEWCHAIN, wire.F_CREATE, spec.family, body)), len(body))
+        self._append(_Operation(f"add chain {spec.name}", _builder(wire.NEWCHAIN, netlink.F_CREATE, spec.family, body)), len(body))
 
     def flush_chain(self, spec: ChainSpec) -> None:
         """Delete every rule of a chain."""
@@ -110,7 +113,7 @@ class Batch:
         body = text(1, spec.table) + text(2, spec.name) + number(3, 0x8 | 0x10 | 0x20)  # map, timeout, eval
         body += number(4, key_type) + number(5, spec.key_length) + number(6, data_type) + number(7, spec.data_length)
         body += nested(9, number(1, size)) + number(10, len(self._operations) + 1)
-        self._append(_Operation(f"add map {spec.name}", _builder(wire.NEWSET, wire.F_CREATE, spec.family, body)), len(body))
+        self._append(_Operation(f"add map {spec.name}", _builder(wire.NEWSET, netlink.F_CREATE, spec.family, body)), len(body))
 
     def delete_set(self, spec: SetSpec) -> None:
         """Delete a set or map. EBUSY while a rule uses it."""
@@ -120,7 +123,7 @@ class Batch:
     def add_rule(self, spec: ChainSpec, expressions: Sequence[bytes]) -> None:
         """Append a rule, given as encoded expressions (see `expressions`)."""
         body = text(1, spec.table) + text(2, spec.name) + nested(4, *(nested(1, part) for part in expressions))
-        flags = wire.F_CREATE | 0x800  # NLM_F_APPEND
+        flags = netlink.F_CREATE | 0x800  # NLM_F_APPEND
         self._append(_Operation(f"add rule in {spec.name}", _builder(wire.NEWRULE, flags, spec.family, body)), len(body))
 
     def delete_table(self, family: int, name: str) -> None:
@@ -137,7 +140,7 @@ class Batch:
         parts = [wire.control(wire.BATCH_BEGIN, sequence, begin)]
         last = len(self._operations) - 1
         for index, operation in enumerate(self._operations):
-            parts.append(operation.build(sequence + 1 + index, wire.F_ACK if index == last else 0))
+            parts.append(operation.build(sequence + 1 + index, netlink.F_ACK if index == last else 0))
         parts.append(wire.control(wire.BATCH_END, sequence + 2 + last))
         return b"".join(parts)
 
@@ -204,10 +207,10 @@ def element_encoder(spec: SetSpec, timeout: int = 0) -> Callable[[bytes, bytes],
         return bound
     before = nested(1, attribute(1, bytes(length)))[:-length]
     if spec.kind == "map":
-        head = struct.pack("=HH", 4 + 8 + length + 8 + spec.data_length + len(tail), 1 | wire.NESTED) + before
+        head = struct.pack("=HH", 4 + 8 + length + 8 + spec.data_length + len(tail), 1 | netlink.NESTED) + before
         middle = nested(2, attribute(1, bytes(spec.data_length)))[: -spec.data_length]
         return lambda key, data: head + key + middle + data + tail
     if spec.kind == "verdicts":
         return lambda key, data: nested(1, before, key, nested(2, data), tail)
-    head = struct.pack("=HH", 4 + 8 + length + len(tail), 1 | wire.NESTED) + before
+    head = struct.pack("=HH", 4 + 8 + length + len(tail), 1 | netlink.NESTED) + before
     return lambda key, data: head + key + tail

@@ -10,12 +10,14 @@ import threading
 from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
+from moorings_core.kernel import netlink
 from moorings_core.kernel.namespaces import call_in
+from moorings_core.kernel.netlink import text
 from moorings_core.kernel.socket_buffers import SO_RCVBUFFORCE, SO_SNDBUFFORCE, force_buffer
 
 from . import wire
 from .batch import Batch, SetSpec
-from .wire import BatchError, ElementError, Message, attribute_map, message, string, text
+from .wire import BatchError, ElementError, Message, attribute_map, message, string
 
 NETLINK_NETFILTER = 12
 SOL_NETLINK = 270
@@ -97,7 +99,7 @@ class Connection:
         done = False
         while data := self._receive():
             for answer in wire.messages(data):
-                if answer.type != wire.NLMSG_ERROR or answer.sequence < first:
+                if answer.type != netlink.NLMSG_ERROR or answer.sequence < first:
                     continue
                 number, offset, words = _error(answer)
                 if number:
@@ -136,7 +138,7 @@ class Connection:
             dumped: list[bytes] = []
             for _ in range(DUMP_TRIES):
                 before, last = len(found), dumped
-                dumped = [answer.body for answer in self._ask(wire.GETSETELEM, wire.F_DUMP, spec.family, body)]
+                dumped = [answer.body for answer in self._ask(wire.GETSETELEM, netlink.F_DUMP, spec.family, body)]
                 if dumped == last:
                     break
                 for part in dumped:
@@ -154,7 +156,7 @@ class Connection:
 
     def counters(self, spec: SetSpec) -> dict[bytes, tuple[int, int]]:
         """Return key -> (packets, bytes) of a set whose elements count; a moment's figures. Raises OSError ENOENT."""
-        answers = self._ask(wire.GETSETELEM, wire.F_DUMP, spec.family, text(1, spec.table) + text(2, spec.name))
+        answers = self._ask(wire.GETSETELEM, netlink.F_DUMP, spec.family, text(1, spec.table) + text(2, spec.name))
         return {key: value for answer in answers for key, value in wire.counters(answer.body)}
 
     def current_keys(self, spec: SetSpec) -> list[bytes]:
@@ -163,12 +165,12 @@ class Connection:
 
     def current_elements(self, spec: SetSpec) -> dict[bytes, bytes]:
         """Return key -> data of a map that rules keep changing, in one pass. Raises OSError ENOENT."""
-        answers = self._ask(wire.GETSETELEM, wire.F_DUMP, spec.family, text(1, spec.table) + text(2, spec.name))
+        answers = self._ask(wire.GETSETELEM, netlink.F_DUMP, spec.family, text(1, spec.table) + text(2, spec.name))
         return {key: data for answer in answers for key, data in wire.elements(answer.body)}
 
     def tables(self, family: int) -> set[str]:
         """Return the names of the tables of a family."""
-        return {string(attribute_map(m.body)[1]) for m in self._ask(wire.GETTABLE, wire.F_DUMP, family)}
+        return {string(attribute_map(m.body)[1]) for m in self._ask(wire.GETTABLE, netlink.F_DUMP, family)}
 
     def chains(self, family: int, table: str) -> set[str]:
         """Return the names of a table's chains; none when there is no such table."""
@@ -184,7 +186,7 @@ class Connection:
     def rules(self, family: int, table: str, chain: str = "") -> dict[str, tuple[bytes, ...]]:
         """Return chain -> encoded expressions of each of its rules, in order; to compare, not to read. chain: only of that one."""
         found: dict[str, list[bytes]] = {}
-        for answer in self._ask(wire.GETRULE, wire.F_DUMP, family, text(1, table) + (text(2, chain) if chain else b"")):
+        for answer in self._ask(wire.GETRULE, netlink.F_DUMP, family, text(1, table) + (text(2, chain) if chain else b"")):
             parts = attribute_map(answer.body)
             if string(parts[1]) == table:
                 found.setdefault(string(parts[2]), []).append(parts.get(4, b""))
@@ -192,12 +194,12 @@ class Connection:
 
     def comments(self, family: int, table: str, chain: str) -> dict[int, str]:
         """Return handle -> comment of a chain's rules that have one: the first item of their user data, of type 0."""
-        rules = (attribute_map(answer.body) for answer in self._ask(wire.GETRULE, wire.F_DUMP, family, text(1, table) + text(2, chain)))
+        rules = (attribute_map(answer.body) for answer in self._ask(wire.GETRULE, netlink.F_DUMP, family, text(1, table) + text(2, chain)))
         user_data = {int.from_bytes(rule[RULE_HANDLE]): rule.get(RULE_USERDATA, b"") for rule in rules}
         return {handle: data[2:].partition(b"\0")[0].decode(errors="replace") for handle, data in user_data.items() if data[:1] == b"\0"}
 
     def _named(self, kind: int, family: int, name: int, body: bytes = b"") -> list[tuple[str, str]]:
-        parsed = [attribute_map(answer.body) for answer in self._ask(kind, wire.F_DUMP, family, body)]
+        parsed = [attribute_map(answer.body) for answer in self._ask(kind, netlink.F_DUMP, family, body)]
         return [(string(parts[1]), string(parts[name])) for parts in parsed]
 
     def _ask(self, kind: int, flags: int, family: int, body: bytes = b"") -> list[Message]:
@@ -206,7 +208,7 @@ class Connection:
             with self._lock:
                 self._sequence += 1
                 self._socket.send(message(kind, flags, self._sequence, family, body))
-                answers, torn = self._collect(self._sequence, bool(flags & wire.F_DUMP))
+                answers, torn = self._collect(self._sequence, bool(flags & netlink.F_DUMP))
             if not torn:
                 return answers
         raise OSError(errno.EINTR, TOO_FAST)
@@ -217,15 +219,15 @@ class Connection:
         for answer in self._stream():
             if answer.sequence != sequence:
                 continue
-            torn = torn or bool(answer.flags & wire.F_DUMP_INTR)
-            if answer.type == wire.NLMSG_ERROR:
+            torn = torn or bool(answer.flags & netlink.F_DUMP_INTR)
+            if answer.type == netlink.NLMSG_ERROR:
                 number = _error(answer)[0]
                 if number == errno.EINTR:
                     return [], True
                 if number:
                     raise OSError(number, os.strerror(number))
                 return answers, torn
-            if answer.type == wire.NLMSG_DONE:
+            if answer.type == netlink.NLMSG_DONE:
                 return answers, torn
             answers.append(answer)
             if not dump:

@@ -5,7 +5,9 @@ Registers are 32 bits wide, 0..15; a value takes as many as it needs. Source: li
 
 import struct
 
-from .wire import attribute, nested, number, text
+from moorings_core.kernel.netlink import attribute, nested, text
+
+from .wire import number
 
 NETWORK = 1
 TRANSPORT = 2

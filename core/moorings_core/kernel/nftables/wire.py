@@ -10,19 +10,12 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import NamedTuple
 
+from moorings_core.kernel.netlink import ATTRIBUTE, F_REQUEST, HEADER, NLMSG_DONE, NLMSG_ERROR, TYPE_MASK, attribute, nested, text
 from moorings_core.ports.errors import MooringsError
 
 SUBSYSTEM = 10 << 8
 BATCH_BEGIN = 0x10
 BATCH_END = 0x11
-NLMSG_ERROR = 2
-NLMSG_DONE = 3
-F_REQUEST = 1
-F_ACK = 4
-F_DUMP = 0x300
-F_CREATE = 0x400
-F_EXCL = 0x200
-F_DUMP_INTR = 0x10
 NEWTABLE = 0
 GETTABLE = 1
 DELTABLE = 2
@@ -40,8 +33,6 @@ GETSETELEM = 13
 DELSETELEM = 14
 NEWGEN = 15
 GETGEN = 16
-NESTED = 0x8000
-TYPE_MASK = 0x3FFF
 NF_DROP = 0
 NF_ACCEPT = 1
 VERDICT_GOTO = -4
@@ -51,9 +42,7 @@ IPV4 = 2
 ARP = 3
 IPV6 = 10
 
-_HEADER = struct.Struct("=IHHII")
-_ATTRIBUTE = struct.Struct("=HH")
-HEADER_LENGTH = _HEADER.size + 4
+HEADER_LENGTH = HEADER.size + 4
 
 
 class ElementError(NamedTuple):
@@ -92,22 +81,6 @@ class Message:
     body: bytes
 
 
-def attribute(kind: int, payload: bytes) -> bytes:
-    """Return one padded netlink attribute."""
-    length = len(payload) + 4
-    return _ATTRIBUTE.pack(length, kind) + payload + b"\0" * (-length % 4)
-
-
-def nested(kind: int, *parts: bytes) -> bytes:
-    """Return an attribute that holds attributes."""
-    return attribute(kind | NESTED, b"".join(parts))
-
-
-def text(kind: int, value: str) -> bytes:
-    """Return a NUL-terminated string attribute."""
-    return attribute(kind, value.encode() + b"\0")
-
-
 def number(kind: int, value: int) -> bytes:
     """Return a 32-bit attribute, in network order as nf_tables wants it."""
     return attribute(kind, struct.pack(">I", value & 0xFFFFFFFF))
@@ -124,7 +97,7 @@ def control(kind: int, sequence: int, body: bytes = b"") -> bytes:
 
 
 def _message(kind: int, flags: int, sequence: int, family: int, body: bytes, resource: int) -> bytes:
-    head = _HEADER.pack(HEADER_LENGTH + len(body), kind, flags | F_REQUEST, sequence, 0)
+    head = HEADER.pack(HEADER_LENGTH + len(body), kind, flags | F_REQUEST, sequence, 0)
     return head + struct.pack(">BBH", family, 0, resource) + body
 
 
@@ -142,14 +115,14 @@ def goto(chain: str) -> bytes:
 def messages(data: bytes) -> Iterator[Message]:
     """Split what one recv returned."""
     at = 0
-    while at + _HEADER.size <= len(data):
-        length, kind, flags, sequence, port = _HEADER.unpack_from(data, at)
-        if length < _HEADER.size:
+    while at + HEADER.size <= len(data):
+        length, kind, flags, sequence, port = HEADER.unpack_from(data, at)
+        if length < HEADER.size:
             return
         if kind in (NLMSG_ERROR, NLMSG_DONE):
-            yield Message(kind, flags, sequence, port, 0, data[at + _HEADER.size : at + length])
+            yield Message(kind, flags, sequence, port, 0, data[at + HEADER.size : at + length])
         else:
-            family = data[at + _HEADER.size] if length > _HEADER.size else 0
+            family = data[at + HEADER.size] if length > HEADER.size else 0
             yield Message(kind, flags, sequence, port, family, data[at + HEADER_LENGTH : at + length])
         at += length + (-length % 4)
 
@@ -158,7 +131,7 @@ def attributes(data: bytes, start: int = 0, end: int | None = None) -> Iterator[
     """Yield (kind, start, end) of each attribute's payload within data."""
     at, end = start, len(data) if end is None else end
     while at + 4 <= end:
-        length, kind = _ATTRIBUTE.unpack_from(data, at)
+        length, kind = ATTRIBUTE.unpack_from(data, at)
         if length < 4:
             return
         yield kind & TYPE_MASK, at + 4, at + length
@@ -188,7 +161,7 @@ def elements(body: bytes, *, bounds: bool = False) -> Iterator[tuple[bytes, byte
 def _listed(body: bytes, at: int, end: int, bounds: bool) -> Iterator[tuple[bytes, bytes]]:
     """Yield the elements of a list. Nearly all have the shape of the one before them: those are cut out without a look inside."""
     while at + 4 <= end:
-        length = _ATTRIBUTE.unpack_from(body, at)[0]
+        length = ATTRIBUTE.unpack_from(body, at)[0]
         if length < 4:
             return
         key, data = _element(body, at + 4, at + length, bounds)
@@ -228,7 +201,7 @@ def _element(body: bytes, start: int, end: int, bounds: bool) -> tuple[bytes, by
         elif kind == 10:
             upper = body[first + 4 : last]
         elif kind == 2:
-            is_verdict = _ATTRIBUTE.unpack_from(body, first)[1] & TYPE_MASK == 2
+            is_verdict = ATTRIBUTE.unpack_from(body, first)[1] & TYPE_MASK == 2
             data = _verdict(body[first + 4 : last]) if is_verdict else body[first + 4 : last]
     return key + (bytes([flags & 1]) if bounds else upper), data
 

@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import closing, contextmanager
 from typing import TypeVar
 
+from moorings_core.kernel import netlink
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.errors import MooringsError
 
@@ -79,7 +80,7 @@ class Connection:
         """
         first = self._sequence + 1
         self._sequence += len(requests)
-        parts = [wire.message(r.kind, r.flags | wire.F_ACK, first + i, r.body) for i, r in enumerate(requests)]
+        parts = [wire.message(r.kind, r.flags | netlink.F_ACK, first + i, r.body) for i, r in enumerate(requests)]
         errors: dict[int, tuple[int, str]] = {}
         for chunk in _chunks(parts):
             self._socket.send(b"".join(chunk))
@@ -92,7 +93,7 @@ class Connection:
     def _acknowledgements(self, expected: int, errors: dict[int, tuple[int, str]]) -> None:
         while expected > 0:
             for answer in wire.messages(self._socket.recv(BUFFER)):
-                if answer.type == wire.NLMSG_ERROR:
+                if answer.type == netlink.NLMSG_ERROR:
                     errors[answer.sequence] = _error(answer)
                     expected -= 1
 
@@ -103,7 +104,7 @@ class Connection:
     def link(self, name: str) -> Link | None:
         """Return a link by name, or None."""
         self._sequence += 1
-        body = wire.IFINFO.pack(0, 0, 0, 0, 0) + wire.text(3, name)
+        body = wire.IFINFO.pack(0, 0, 0, 0, 0) + netlink.text(3, name)
         self._socket.send(wire.message(wire.GETLINK, 0, self._sequence, body))
         for answer in wire.messages(self._socket.recv(BUFFER)):
             if answer.type == wire.NEWLINK:
@@ -126,7 +127,7 @@ class Connection:
     def route_to(self, address: wire.Ip) -> Route | None:
         """Return the route that the kernel chooses for an address, as `ip route get` does; None if it is unreachable."""
         self._sequence += 1
-        body = wire.ROUTE.pack(wire.family_of(address), address.max_prefixlen, 0, 0, 0, 0, 0, 0, 0) + wire.attribute(1, address.packed)
+        body = wire.ROUTE.pack(wire.family_of(address), address.max_prefixlen, 0, 0, 0, 0, 0, 0, 0) + netlink.attribute(1, address.packed)
         self._socket.send(wire.message(wire.GETROUTE, 0, self._sequence, body))
         answers = wire.messages(self._socket.recv(BUFFER))
         return next((objects.route(answer.body) for answer in answers if answer.type == wire.NEWROUTE), None)
@@ -166,7 +167,7 @@ class Connection:
         """Return a consistent dump: one that a change tore is repeated. Raises RtnetlinkError EINTR after many tries."""
         for _ in range(DUMP_TRIES):
             self._sequence += 1
-            self._socket.send(wire.message(ask, wire.F_DUMP, self._sequence, body))
+            self._socket.send(wire.message(ask, netlink.F_DUMP, self._sequence, body))
             found, torn = self._collect(answer)
             if not torn:
                 return [parse(part) for part in found]
@@ -179,12 +180,12 @@ class Connection:
             for answer in wire.messages(self._socket.recv(BUFFER)):
                 if answer.sequence != self._sequence:
                     continue
-                torn = torn or bool(answer.flags & wire.F_DUMP_INTR)
+                torn = torn or bool(answer.flags & netlink.F_DUMP_INTR)
                 if answer.type == wanted:
                     found.append(answer.body)
-                elif answer.type == wire.NLMSG_DONE:
+                elif answer.type == netlink.NLMSG_DONE:
                     return found, torn
-                elif answer.type == wire.NLMSG_ERROR:
+                elif answer.type == netlink.NLMSG_ERROR:
                     raise error_of("dump", *_error(answer))
 
 

@@ -6,12 +6,14 @@ Source: linux/pkt_sched.h, linux/gen_stats.h, linux/if_link.h, net/sched/sch_net
 import struct
 from dataclasses import dataclass
 
+from moorings_core.kernel import netlink
+from moorings_core.kernel.netlink import attribute, nested, text
 from moorings_core.ports.links import LinkProperties
 
 from . import wire
 from .messages import ABSENT, Request
 from .qdiscs import DELQDISC, NEWQDISC, ROOT, TCMSG
-from .wire import attribute, attributes, nested, text, u32
+from .wire import attributes, u32
 
 TCA_KIND = 1
 TCA_OPTIONS = 2
@@ -74,7 +76,7 @@ def put_fifo(index: int, parent: int, limit: int) -> Request:
 
 def _put(index: int, parent: int, handle: int, kind: str, options: bytes) -> Request:
     body = TCMSG.pack(0, index, handle, parent, 0) + text(TCA_KIND, kind) + attribute(TCA_OPTIONS, options)
-    return Request(f"put {kind} on {index}", NEWQDISC, wire.F_CREATE | wire.F_REPLACE, body)
+    return Request(f"put {kind} on {index}", NEWQDISC, netlink.F_CREATE | netlink.F_REPLACE, body)
 
 
 def delete_root(index: int, handle: int) -> Request:

@@ -10,9 +10,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from ipaddress import IPv4Interface, IPv4Network, IPv6Interface, IPv6Network
 
+from moorings_core.kernel import netlink
+from moorings_core.kernel.netlink import attribute, nested, text
+
 from . import wire
 from .objects import Forwarding, Neighbour, Route, Rule
-from .wire import Ip, attribute, family_of, mac_bytes, nested, text, u32
+from .wire import Ip, family_of, mac_bytes, u32
 
 IFF_UP = 1
 NUD_PERMANENT = 0x80
@@ -56,12 +59,14 @@ def add_veth(near: VethEnd, far: VethEnd, netns: int, alias: str = "") -> Reques
     """
     peer = nested(2, nested(1, near.body()))
     body = far.body() + u32(28, netns) + nested(18, text(1, "veth"), peer)
-    return Request(f"add veth {near.name}", wire.NEWLINK, wire.F_CREATE | wire.F_EXCL, body)
+    return Request(f"add veth {near.name}", wire.NEWLINK, netlink.F_CREATE | netlink.F_EXCL, body)
 
 
 def add_link(name: str, kind: str) -> Request:
     """Make a link of a kind that needs no settings."""
-    return Request(f"add {kind} {name}", wire.NEWLINK, wire.F_CREATE | wire.F_EXCL, _ifinfo(0) + text(3, name) + nested(18, text(1, kind)))
+    return Request(
+        f"add {kind} {name}", wire.NEWLINK, netlink.F_CREATE | netlink.F_EXCL, _ifinfo(0) + text(3, name) + nested(18, text(1, kind))
+    )
 
 
 def add_vxlan(name: str, *, vni: int, local: Ip, port: int, mac: str, mtu: int) -> Request:
@@ -70,7 +75,7 @@ def add_vxlan(name: str, *, vni: int, local: Ip, port: int, mac: str, mtu: int) 
     data = u32(1, vni) + where + attribute(15, struct.pack(">H", port)) + attribute(7, b"\0")
     info = nested(18, text(1, "vxlan"), nested(2, data))
     body = _ifinfo(0) + text(3, name) + attribute(1, mac_bytes(mac)) + u32(4, mtu) + info
-    return Request(f"add vxlan {name}", wire.NEWLINK, wire.F_CREATE | wire.F_EXCL, body)
+    return Request(f"add vxlan {name}", wire.NEWLINK, netlink.F_CREATE | netlink.F_EXCL, body)
 
 
 def set_link(
@@ -98,7 +103,7 @@ def add_address(index: int, address: IPv4Interface | IPv6Interface, *, scope: in
     flags = u32(8, IFA_F_NODAD) if address.version == 6 else b""
     body = _address(index, address, scope) + flags
     body += attribute(6, struct.pack("=4I", 0, 0xFFFFFFFF, 0, 0)) if deprecated else b""
-    return Request(f"add address {address}", wire.NEWADDR, wire.F_CREATE | wire.F_REPLACE, body)
+    return Request(f"add address {address}", wire.NEWADDR, netlink.F_CREATE | netlink.F_REPLACE, body)
 
 
 def lease_address(index: int, address: IPv4Interface | IPv6Interface, seconds: int) -> Request:
@@ -118,7 +123,7 @@ def put_route(route: Route, mtu: int = 0) -> Request:
     mtu: limits what is sent by it (RTA_METRICS, RTAX_MTU); 0: the link's MTU does.
     """
     body = _route(route) + (nested(8, u32(2, mtu)) if mtu else b"")
-    return Request(f"put route {route}", wire.NEWROUTE, wire.F_CREATE | wire.F_REPLACE, body)
+    return Request(f"put route {route}", wire.NEWROUTE, netlink.F_CREATE | netlink.F_REPLACE, body)
 
 
 def delete_route(route: Route) -> Request:
@@ -129,7 +134,7 @@ def delete_route(route: Route) -> Request:
 def put_rule(rule: Rule) -> Request:
     """Have packets of a source routed by a table."""
     done = frozenset({errno.EEXIST})
-    return Request(f"put rule {rule}", wire.NEWRULE, wire.F_CREATE | wire.F_EXCL, _rule(rule), done)
+    return Request(f"put rule {rule}", wire.NEWRULE, netlink.F_CREATE | netlink.F_EXCL, _rule(rule), done)
 
 
 def delete_rule(rule: Rule) -> Request:
@@ -141,7 +146,7 @@ def put_neighbour(neighbour: Neighbour) -> Request:
     """Make a permanent neighbour entry, or correct it."""
     body = _neigh(family_of(neighbour.address), neighbour.link, NUD_PERMANENT)
     body += attribute(1, neighbour.address.packed) + attribute(2, mac_bytes(neighbour.mac))
-    return Request(f"put neighbour {neighbour.address}", wire.NEWNEIGH, wire.F_CREATE | wire.F_REPLACE, body)
+    return Request(f"put neighbour {neighbour.address}", wire.NEWNEIGH, netlink.F_CREATE | netlink.F_REPLACE, body)
 
 
 def delete_neighbour(neighbour: Neighbour) -> Request:
@@ -153,7 +158,7 @@ def delete_neighbour(neighbour: Neighbour) -> Request:
 def put_proxy(link: int, address: Ip) -> Request:
     """Answer ARP or neighbour discovery on a link for an address that is behind another one."""
     body = _neigh(family_of(address), link, 0, NTF_PROXY) + attribute(1, address.packed)
-    return Request(f"put proxy {address}", wire.NEWNEIGH, wire.F_CREATE | wire.F_REPLACE, body)
+    return Request(f"put proxy {address}", wire.NEWNEIGH, netlink.F_CREATE | netlink.F_REPLACE, body)
 
 
 def delete_proxy(link: int, address: Ip) -> Request:
@@ -166,7 +171,7 @@ def put_forwarding(entry: Forwarding) -> Request:
     """Add a forwarding entry to a VXLAN device: the node behind which a MAC is."""
     body = _neigh(wire.AF_BRIDGE, entry.link, NUD_PERMANENT | NUD_NOARP, NTF_SELF)
     body += attribute(2, mac_bytes(entry.mac)) + attribute(1, entry.destination.packed)
-    return Request(f"put forwarding {entry.mac}", wire.NEWNEIGH, wire.F_CREATE | wire.F_REPLACE, body)
+    return Request(f"put forwarding {entry.mac}", wire.NEWNEIGH, netlink.F_CREATE | netlink.F_REPLACE, body)
 
 
 def delete_forwarding(entry: Forwarding) -> Request:

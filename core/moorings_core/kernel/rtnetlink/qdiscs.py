@@ -6,9 +6,11 @@ Source: tc-tbf(8), linux/pkt_sched.h.
 import struct
 from dataclasses import dataclass
 
-from . import wire
+from moorings_core.kernel import netlink
+from moorings_core.kernel.netlink import attribute, nested, text
+
 from .messages import Request
-from .wire import attribute, attributes, nested, string, text, u32
+from .wire import attributes, string, u32
 
 NEWQDISC = 36
 DELQDISC = 37
@@ -33,7 +35,7 @@ def put_bucket(index: int, bucket: TokenBucket, queue: int, handle: int = HANDLE
     options = attribute(1, rate + bytes(12) + struct.pack("=III", queue, 0, 0)) + u32(6, bucket.burst)
     options += attribute(4, struct.pack("=Q", bucket.rate)) if bucket.rate > 0xFFFFFFFF else b""
     body = TCMSG.pack(0, index, handle, ROOT, 0) + text(1, "tbf") + nested(2, options)
-    return Request(f"put token bucket on {index}", NEWQDISC, wire.F_CREATE | wire.F_REPLACE, body)
+    return Request(f"put token bucket on {index}", NEWQDISC, netlink.F_CREATE | netlink.F_REPLACE, body)
 
 
 def bucket(body: bytes) -> tuple[int, int] | None:

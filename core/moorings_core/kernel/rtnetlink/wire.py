@@ -7,15 +7,8 @@ from functools import lru_cache
 from ipaddress import IPv4Address, IPv6Address
 from typing import NamedTuple
 
-NLMSG_ERROR = 2
-NLMSG_DONE = 3
-F_REQUEST = 1
-F_ACK = 4
-F_DUMP = 0x300
-F_REPLACE = 0x100
-F_EXCL = 0x200
-F_CREATE = 0x400
-F_DUMP_INTR = 0x10
+from moorings_core.kernel.netlink import ATTRIBUTE, F_REQUEST, HEADER, TYPE_MASK, attribute
+
 NEWLINK = 16
 DELLINK = 17
 GETLINK = 18
@@ -31,12 +24,8 @@ GETNEIGH = 30
 NEWRULE = 32
 DELRULE = 33
 GETRULE = 34
-NESTED = 0x8000
-TYPE_MASK = 0x3FFF
 AF_BRIDGE = 7
 
-HEADER = struct.Struct("=IHHII")
-ATTRIBUTE = struct.Struct("=HH")
 IFINFO = struct.Struct("=BxHiII")
 IFADDR = struct.Struct("=BBBBI")
 ROUTE = struct.Struct("=BBBBBBBBI")
@@ -53,21 +42,6 @@ class Message(NamedTuple):
     flags: int
     sequence: int
     body: bytes
-
-
-def attribute(kind: int, payload: bytes) -> bytes:
-    """Return one padded attribute."""
-    return ATTRIBUTE.pack(len(payload) + 4, kind) + payload + b"\0" * (-len(payload) % 4)
-
-
-def nested(kind: int, *parts: bytes) -> bytes:
-    """Return an attribute that holds attributes."""
-    return attribute(kind | NESTED, b"".join(parts))
-
-
-def text(kind: int, value: str) -> bytes:
-    """Return a NUL-terminated string attribute."""
-    return attribute(kind, value.encode() + b"\0")
 
 
 def u32(kind: int, value: int) -> bytes:

@@ -6,7 +6,7 @@ import struct
 from collections.abc import Iterable, Mapping
 from ipaddress import ip_address, ip_network
 
-from moorings_core.kernel import rtnetlink
+from moorings_core.kernel import netlink, rtnetlink
 from moorings_core.kernel.rtnetlink import wire
 
 from .plan import NextHop, Route
@@ -35,14 +35,14 @@ def _request(route: Route, indexes: Mapping[str, int]) -> rtnetlink.Request:
     family = socket.AF_INET6 if destination.version == 6 else socket.AF_INET
     scope = SCOPE_LINK if family == socket.AF_INET and not hops[0].gateway else 0
     body = wire.ROUTE.pack(family, destination.prefixlen, 0, 0, MAIN_TABLE, STATIC, scope, UNICAST, 0)
-    body += wire.attribute(RTA_DST, destination.network_address.packed)
+    body += netlink.attribute(RTA_DST, destination.network_address.packed)
     label = f"restore route to {destination}"
     if len(route.hops) == 1:
         body += wire.u32(RTA_OIF, indexes[hops[0].interface]) + _gateway(hops[0])
-        return rtnetlink.Request(label, wire.NEWROUTE, wire.F_CREATE | wire.F_EXCL, body, frozenset({errno.EEXIST}))
+        return rtnetlink.Request(label, wire.NEWROUTE, netlink.F_CREATE | netlink.F_EXCL, body, frozenset({errno.EEXIST}))
     paths = b"".join(_NEXT_HOP.pack(_NEXT_HOP.size + len(_gateway(hop)), indexes[hop.interface]) + _gateway(hop) for hop in hops)
-    return rtnetlink.Request(label, wire.NEWROUTE, wire.F_CREATE | wire.F_REPLACE, body + wire.attribute(RTA_MULTIPATH, paths))
+    return rtnetlink.Request(label, wire.NEWROUTE, netlink.F_CREATE | netlink.F_REPLACE, body + netlink.attribute(RTA_MULTIPATH, paths))
 
 
 def _gateway(hop: NextHop) -> bytes:
-    return wire.attribute(RTA_GATEWAY, ip_address(hop.gateway).packed) if hop.gateway else b""
+    return netlink.attribute(RTA_GATEWAY, ip_address(hop.gateway).packed) if hop.gateway else b""
