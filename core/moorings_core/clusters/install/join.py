@@ -76,13 +76,11 @@ async def point_at(url: str, files: NodeCredentials) -> None:
     """Name another server in a node's kubeconfig, once it has proved to be of the node's cluster. Raises JoinFailed, OSError."""
     client = HttpClient(replace(load(files.kubeconfig), server=url, server_name=SERVER_NAME))
     try:
-        async with asyncio.timeout(CONNECT_SECONDS), client.stream("GET", "/version") as response:
+        async with client, asyncio.timeout(CONNECT_SECONDS), client.stream("GET", "/version") as response:
             await response.read()
     except (ApiError, OSError) as error:
         cause = str(error) or "no answer"
         raise JoinFailed(f"{url} does not answer as a server of this node's cluster: {cause}. Nothing was changed") from None
-    finally:
-        await client.close()
     files.point_at(url)
 
 

@@ -10,7 +10,7 @@ from moorings_core.client.resources import CONFIG_MAPS, SECRETS
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.config.passwords import extract_passwords
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import ApiError, Conflict, NotFound
+from moorings_core.ports.errors import ApiError, Conflict
 from moorings_core.ports.objects import Object, resource_version_of
 
 log = get_logger(__name__)
@@ -52,10 +52,8 @@ async def move_passwords(client: Client) -> None:
 async def write_passwords(client: Client, passwords: Mapping[str, str]) -> None:
     """Write passwords into the Secret, in place of those of the same names. Raises ApiError."""
     wanted = secret_of(passwords)
-    try:
-        stored = await client.get(SECRETS, NAME, NAMESPACE)
-    except NotFound:
+    stored = await find(client, SECRETS, NAME, NAMESPACE)
+    if stored is None:
         await client.create(SECRETS, wanted)
-        return
-    if not wanted["data"].items() <= (stored.get("data") or {}).items():
+    elif not wanted["data"].items() <= (stored.get("data") or {}).items():
         await client.patch(SECRETS, NAME, NAMESPACE, {"data": wanted["data"]})

@@ -40,10 +40,7 @@ def has_systemd_cgroups(configuration: str) -> bool:
 
     Source: containerd 1.6, pkg/cri/config (names in JSON) and docs/cri/config.md.
     """
-    try:
-        given = json.loads(configuration or "{}")
-    except ValueError:
-        return False  # another runtime's, in words of its own
+    given = json_object(configuration)  # empty for another runtime, which has a format of its own
     containerd = given.get("containerd") or {}
     handler = (containerd.get("runtimes") or {}).get(containerd.get("defaultRuntimeName", "")) or {}
     return bool((handler.get("options") or {}).get("SystemdCgroup") or given.get("systemdCgroup"))

@@ -186,7 +186,7 @@ class GroupSnapshotter:
         """Delete the members."""
         for member in self._members(asked):
             if "deletionTimestamp" not in member["metadata"]:
-                await self._client.delete(VOLUME_SNAPSHOTS, *_name(member), uid=uid_of(member))
+                await self._client.delete(VOLUME_SNAPSHOTS, name_of(member), namespace_of(member), uid=uid_of(member))
 
     async def after_content_deletion(self, asked: Object) -> None:
         """Nothing comes after the end of a content."""
@@ -267,7 +267,3 @@ async def _asked(driver: Driver, content: Object) -> Any:
             return None
         raise
     return answer.group_snapshot
-
-
-def _name(obj: Object) -> tuple[str, str]:
-    return name_of(obj), namespace_of(obj)

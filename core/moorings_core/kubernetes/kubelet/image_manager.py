@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from moorings_core.base.backoff import Backoff
 from moorings_core.base.bounded_cache import BoundedCache
+from moorings_core.base.tasks import cancel_all
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import KubeletConfig, Timing
 from moorings_core.ports.errors import MooringsError
@@ -82,8 +83,7 @@ class ImagePuller:
                 await pulling
             finally:
                 self._running -= 1
-                pulling.cancel()
-                await asyncio.gather(pulling, return_exceptions=True)
+                await cancel_all([pulling])
 
     async def _follow(self, pulling: asyncio.Task[str], report: Callable[[str], None]) -> None:
         """Return when a pull has ended, or the runtime can't tell of its progress: the kubelet has no deadline either."""

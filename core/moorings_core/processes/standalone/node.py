@@ -182,8 +182,5 @@ async def serve_node(kubeconfig: Path | None, host: Host, port: NodePort, addres
     """Serve a port until cancelled, with probes and metrics at an address. Raises MooringsError."""
     client = connect(kubeconfig, f"moorings-{port.name}")
     node = StandaloneNode(client, host, port)
-    try:
-        async with Status(node.obstacle, registry).serving(address):
-            await node.run()
-    finally:
-        await client.close()
+    async with client, Status(node.obstacle, registry).serving(address):
+        await node.run()

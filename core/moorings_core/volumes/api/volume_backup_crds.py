@@ -8,7 +8,7 @@ from moorings_core.kubernetes.api.apiextensions.snapshot_crds import BOOLEAN, IN
 from moorings_core.ports.objects import Object, Resource
 from moorings_core.volumes.volume_backups import PERIODS
 
-from .volume_move_crd import MODE, SIZE, TEXT, about
+from .volume_move_crd import MODE, SIZE, TEXT, about, array
 
 NAME: Object = {"type": "string", "maxLength": 253, "pattern": r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"}
 BACKUP_ID: Object = {"type": "string", "pattern": "^[0-9a-f]{64}$", "maxLength": 64}
@@ -70,7 +70,7 @@ def _restores() -> Object:
         "originClass": about(TEXT, "The class of the volume that was backed up."),
         "encrypted": about(BOOLEAN, "Refuse a class that does not encrypt, unless storageClassName names it."),
         "paths": about(
-            _array({"type": "string", "maxLength": MAX_MOVED_PATH_BYTES}, MAX_RESTORED_PATHS), "Restore only these files and directories."
+            array({"type": "string", "maxLength": MAX_MOVED_PATH_BYTES}, MAX_RESTORED_PATHS), "Restore only these files and directories."
         ),
         "salvage": about(BOOLEAN, "Restore what is readable of a damaged or incomplete backup."),
         "size": about(SIZE, "Its size."),
@@ -102,7 +102,7 @@ def _requests() -> Object:
 
 def _schedules() -> Object:
     spec = OF_BACKUP | {
-        "claimNames": about(_array(NAME), "Instead of claimName: these claims, as a set."),
+        "claimNames": about(array(NAME, MAX_BACKUP_SET_CLAIMS), "Instead of claimName: these claims, as a set."),
         "podName": about(NAME, "Instead of claimName: the claims of this pod, as a set."),
         "allClaims": about(BOOLEAN, "Instead of claimName: all claims of the namespace, as a set."),
         "schedule": about(TEXT, "A cron expression, as in a CronJob."),
@@ -147,17 +147,13 @@ def _capture_status() -> Object:
         **{name: {"type": "object", "additionalProperties": TEXT} for name in ("direct", "snapshotClasses")},
         "pods": {"type": "array", "items": TEXT},
     }
-    order = {"source": TEXT, "seal": TEXT, "round": INTEGER, "members": _array(BACKUP_ID)}
+    order = {"source": TEXT, "seal": TEXT, "round": INTEGER, "members": array(BACKUP_ID, MAX_BACKUP_SET_CLAIMS)}
     order |= dict.fromkeys(("checks", "drafts", "paused"), BOOLEAN)
     return {
         "origin": about(structure({"volumeUID": TEXT, "storageClass": TEXT, "encrypted": BOOLEAN}), "The volume of the claim."),
         "capture": about(structure(capture), "How the instant is captured. Of a set, only the first claim's backup has it."),
         "order": about(structure(order), "What the agent has to do."),
     }
-
-
-def _array(item: Object, limit: int = MAX_BACKUP_SET_CLAIMS) -> Object:
-    return {"type": "array", "items": item, "maxItems": limit}
 
 
 def _definition(resource: Resource, spec: Object, required: list[str], status: Object, paths: dict[str, str]) -> Object:

@@ -33,7 +33,7 @@ def _spec() -> Object:
         "claimName": about(NAME, "The claim that is moved."),
         "storageClassName": about(NAME, "The class of the new volume; default: the current class."),
         "size": about(SIZE, "The size of the new volume; the default is the current size."),
-        "accessModes": about(_list(MODE, 4), "The access modes of the new volume; default: the current modes."),
+        "accessModes": about(array(MODE, 4), "The access modes of the new volume; default: the current modes."),
         "nodeName": about(NAME, "The node on which the new volume is created; default: where the claim's pods run."),
         "zone": about(NAME, "The zone in which the new volume is created."),
         "volumeName": about(NAME, "A former volume of the claim, in place of a new one."),
@@ -55,7 +55,7 @@ def _status() -> Object:
         **dict.fromkeys(("round", "totalBytes", "doneBytes", "writtenBytes", "stopAttempt", "verifiedAttempt"), INTEGER),
         **dict.fromkeys(("firstCopyMilliseconds", "firstRoundMilliseconds", "finalRoundMilliseconds"), INTEGER),
         **dict.fromkeys(("verifying", "converged", "tracked", "failed"), BOOLEAN),
-        "sockets": _list(TEXT, 21),
+        "sockets": array(TEXT, 21),
         "contents": structure(dict.fromkeys(("data", "padding", "inodes", "directories", "names"), INTEGER)),
     }
     receiver = {**dict.fromkeys(("address", "error", "session", "authority"), TEXT), "port": INTEGER, "foundFiles": INTEGER}
@@ -64,8 +64,8 @@ def _status() -> Object:
             **dict.fromkeys(("phase", "message", "claimUID", "successorUID", "session", "templateError"), TEXT),
             **dict.fromkeys(("attempt", "readyPods", "stoppedAttempt", "templateAttempts"), INTEGER),
             **dict.fromkeys(("startTime", "switchTime", "completionTime"), TIME),
-            "workloads": _list(TEXT, 1000),
-            "heldPods": about(_list(TEXT, 1000), "The uids of the pods that may have mounted the old volume when it was held."),
+            "workloads": array(TEXT, 1000),
+            "heldPods": about(array(TEXT, 1000), "The uids of the pods that may have mounted the old volume when it was held."),
             "claim": about(RECORD, "The claim, while it is being created again."),
             "statefulSet": about(RECORD, "The claim's StatefulSet, while it is being created again."),
             "deletesStatefulSet": about(BOOLEAN, "From here on, a missing StatefulSet is the move's own doing."),
@@ -83,5 +83,6 @@ def about(schema: Object, description: str) -> Object:
     return schema | {"description": description}
 
 
-def _list(item: Object, most: int) -> Object:
+def array(item: Object, most: int) -> Object:
+    """Return the schema of a list with a limited length."""
     return {"type": "array", "items": item, "maxItems": most}

@@ -4,6 +4,8 @@ from datetime import timedelta
 from itertools import pairwise
 from typing import Any
 
+from moorings_core.base.values.json_equality import is_same
+
 from .declare import ANY, method
 
 LIST = "list dyn"
@@ -47,20 +49,16 @@ def _max(values: list[Any]) -> Any:
     return max(_comparable(values))
 
 
-def _same(a: Any, b: Any) -> bool:
-    return bool(a == b) and isinstance(a, bool) == isinstance(b, bool)
-
-
 @method("indexOf", LIST, ANY, gives="int")
 def _index_of(values: list[Any], wanted: Any) -> int:
-    return next((i for i, v in enumerate(values) if _same(v, wanted)), -1)
+    return next((i for i, v in enumerate(values) if is_same(v, wanted)), -1)
 
 
 @method("lastIndexOf", LIST, ANY, gives="int")
 def _last_index_of(values: list[Any], wanted: Any) -> int:
-    return next((i for i, v in reversed(list(enumerate(values))) if _same(v, wanted)), -1)
+    return next((i for i, v in reversed(list(enumerate(values))) if is_same(v, wanted)), -1)
 
 
 @method("includes", LIST, ANY, gives="bool")
 def _includes(values: list[Any], wanted: Any) -> bool:
-    return any(_same(v, wanted) for v in values)
+    return any(is_same(v, wanted) for v in values)

@@ -6,6 +6,8 @@ import re
 from typing import Any
 from urllib.parse import SplitResult, parse_qs, quote, unquote, urlsplit
 
+from moorings_core.base.values.lenient import accepts
+
 from .declare import URL, box, function, method, unbox
 
 _ESCAPE = re.compile(r"%(?![0-9A-Fa-f]{2}).{0,2}", re.DOTALL)
@@ -59,7 +61,7 @@ def _wrong_host(host: str, *, strict: bool) -> str:
         if not bracket:
             return "missing ']' in host"
         colon, port = port[:1], port[1:]
-        if "%25" not in name and not _is_ipv6(name[1:]):
+        if "%25" not in name and not accepts(ipaddress.IPv6Address, name[1:]):
             return "invalid IP-literal"
     elif "[" in host:
         return "invalid IP-literal"
@@ -69,14 +71,6 @@ def _wrong_host(host: str, *, strict: bool) -> str:
     if found is None:
         return ""
     return f"invalid URL escape {_quoted(found[0])}" if found[0].startswith("%") else f"invalid character {_quoted(found[0])} in host name"
-
-
-def _is_ipv6(text: str) -> bool:
-    try:
-        ipaddress.IPv6Address(text)
-    except ValueError:
-        return False
-    return True
 
 
 def _parse(text: str) -> SplitResult:

@@ -13,6 +13,7 @@ import re2
 
 from moorings_core.base.bounded_cache import memoize
 from moorings_core.base.scheme.field_errors import FieldError, duplicate, invalid, required
+from moorings_core.base.values.json_equality import is_same
 from moorings_core.base.values.string_formats import FORMATS
 from moorings_core.ports.objects import Object
 
@@ -90,7 +91,7 @@ def _wrong(value: Any, path: str, words: str) -> FieldError:
 
 def _enum(value: Any, schema: Object, path: str) -> list[FieldError]:
     allowed = schema.get("enum")
-    if not allowed or any(_same(value, a) for a in allowed):
+    if not allowed or any(is_same(value, a) for a in allowed):
         return []
     listed = ", ".join(f'"{a if isinstance(a, str) else orjson.dumps(a).decode()}"' for a in allowed)
     return [FieldError("FieldValueNotSupported", path, f"Unsupported value: {orjson.dumps(value).decode()}: supported values: {listed}")]
@@ -103,10 +104,6 @@ def equal(a: Any, b: Any) -> bool:
     if isinstance(a, list) and isinstance(b, list):
         return len(a) == len(b) and all(map(equal, a, b))
     return bool(a == b)
-
-
-def _same(a: Any, b: Any) -> bool:
-    return bool(a == b) and isinstance(a, bool) == isinstance(b, bool)
 
 
 def _string(value: str, schema: Object, path: str) -> list[FieldError]:

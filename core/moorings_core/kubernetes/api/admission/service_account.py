@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Iterator
 
 from moorings_core.base.component_helpers.pod_references import secrets
+from moorings_core.base.polling import is_set_within
 from moorings_core.kubernetes.api.cache.collection import Change
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
 from moorings_core.kubernetes.api.name_generator import generate_name
@@ -43,10 +44,7 @@ async def wait_for_default(cache: WatchCache, namespace: str, pod: Object) -> No
 
     accounts.listeners[look] = None
     try:
-        async with asyncio.timeout(PATIENCE_SECONDS):
-            await made.wait()
-    except TimeoutError:
-        return  # the plugin reports what is missing
+        await is_set_within(made, PATIENCE_SECONDS)  # after a timeout, the plugin reports what is missing
     finally:
         del accounts.listeners[look]
 

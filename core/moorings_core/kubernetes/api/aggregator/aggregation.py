@@ -19,6 +19,7 @@ import orjson
 from moorings_core.base.http.message import Request, Response
 from moorings_core.base.limits import MAX_AGGREGATED_RESPONSE_BYTES
 from moorings_core.base.log import get_logger
+from moorings_core.base.polling import is_set_within
 from moorings_core.base.scheme.kinds import Kind, Scheme
 from moorings_core.base.scheme.openapi_aggregation import OpenApiPart, group_version_part
 from moorings_core.client.transport import Connection, ConnectionBroken, as_sent
@@ -92,7 +93,7 @@ class Aggregator:
 
     async def relay(self, service: Object, relay: NodeRelay, user: User, request: Request) -> Response:
         """Forward a request, with its user in headers. Raises ServiceUnavailable."""
-        if not _is_available(service):
+        if not is_true(service, "Available"):
             raise ServiceUnavailable("service unavailable")
         place = self._place(service)
         request.headers = {k: v for k, v in request.headers.items() if not k.startswith("x-remote-")}
@@ -104,7 +105,7 @@ class Aggregator:
         service = self.remote(path)
         if service is None:
             raise status_errors.no_resource()
-        if not _is_available(service):
+        if not is_true(service, "Available"):
             raise ServiceUnavailable("the server is currently unable to handle the request")
         status, body = await self._get(service, f"{path}?{urlencode(query)}" if query else path)
         if status == 200:
@@ -122,11 +123,7 @@ class Aggregator:
                     await self._judge(service)
             except ApiError as error:
                 log.warning("reconciling APIServices failed", error=str(error))
-            try:
-                async with asyncio.timeout(CHECK_SECONDS if self._remote else 60.0):
-                    await self._wake.wait()
-            except TimeoutError:
-                continue
+            await is_set_within(self._wake, CHECK_SECONDS if self._remote else 60.0)
 
     def wake(self) -> None:
         """Reconcile soon: the served resources have changed."""
@@ -389,10 +386,6 @@ def from_legacy(resources: Any) -> list[Object]:
 
 def _part(body: bytes, version: Version) -> OpenApiPart:
     return group_version_part(orjson.loads(body), *version)
-
-
-def _is_available(service: Object) -> bool:
-    return is_true(service, "Available")
 
 
 _PRIORITIES: Mapping[str, int] = {"": 18000, "apps": 17800, "batch": 17400, "networking.k8s.io": 17200}

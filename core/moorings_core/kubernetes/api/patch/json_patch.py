@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from moorings_core.base.limits import MAX_PATCH_COPY_BYTES, MAX_PATCH_OPERATIONS
+from moorings_core.base.values.json_equality import is_same
 from moorings_core.kubernetes.api.formats.json_body import TOO_DEEP, deep_copy
 from moorings_core.kubernetes.api.formats.json_encoding import dumps
 
@@ -57,7 +58,7 @@ def _apply_one(document: Any, operation: Any) -> Any:
             document, value = _remove(document, _pointer(operation.get("from", "")))
             return _add(document, path, value)
         case "test":
-            if not _equal(_get(document, path, missing=None), operation.get("value")):
+            if not is_same(_get(document, path, missing=None), operation.get("value")):
                 raise PatchDoesNotFit(f"testing path {operation['path']} value failed")
             return document
     raise PatchDoesNotFit(f"unknown operation {operation['op']!r}")
@@ -131,7 +132,3 @@ def _index(part: str, most: int) -> int:
     if not part.isdigit() or (part != "0" and part.startswith("0")) or int(part) > most:
         raise PatchDoesNotFit(f"{part!r} is not a valid index of a list with {most + 1} places")
     return int(part)
-
-
-def _equal(a: Any, b: Any) -> bool:
-    return bool(a == b) and isinstance(a, bool) == isinstance(b, bool)

@@ -8,7 +8,7 @@ from moorings_core.base.component_helpers.storage_class import class_of, is_defa
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STORAGE_CLASSES
 from moorings_core.kubernetes.controllers.framework import Intent, Result, View, Watch, WorkKey
 from moorings_core.ports import timestamps
-from moorings_core.ports.objects import Object, condition_of, name_of, namespace_of
+from moorings_core.ports.objects import Object, condition_of, key_of, name_of, namespace_of
 
 from .pv_claim_binder import Step, VolumesView, claim_step, volume_step
 
@@ -52,13 +52,13 @@ def _look(view: View, claim: Object | None, now: datetime) -> VolumesView:
         lambda name, namespace: view.get(PERSISTENT_VOLUME_CLAIMS, name, namespace),
         lambda name: view.get(STORAGE_CLASSES, name),
         lambda: _default(view),
-        lambda claim: sorted(name_of(pod) for pod in view.by_index(PODS, "unscheduled", _path(claim))),
+        lambda claim: sorted(name_of(pod) for pod in view.by_index(PODS, "unscheduled", str(key_of(claim)))),
         lambda claim: timestamps.since(claim["metadata"].get("creationTimestamp"), now) < NEW_SECONDS,
     )
 
 
 def _volumes_for(view: View, claim: Object) -> list[Object]:
-    reserved = view.by_index(PERSISTENT_VOLUMES, "claim", _path(claim))
+    reserved = view.by_index(PERSISTENT_VOLUMES, "claim", str(key_of(claim)))
     return [*reserved, *view.by_index(PERSISTENT_VOLUMES, "free", class_of(claim))]
 
 
@@ -67,10 +67,6 @@ def _default(view: View) -> str:
     marked = [c["metadata"] for c in view.all(STORAGE_CLASSES) if is_default(c)]
     newest = max((m["creationTimestamp"] for m in marked), default="")
     return min((m["name"] for m in marked if m["creationTimestamp"] == newest), default="")
-
-
-def _path(claim: Object) -> str:
-    return f"{namespace_of(claim)}/{name_of(claim)}"
 
 
 def _class_of_unbound(claim: Object) -> Iterable[str]:
@@ -106,7 +102,7 @@ def _claim_keys(view: View, old: Object | None, new: Object | None) -> Iterable[
     yield metadata["namespace"], metadata["name"]
     if claim["spec"].get("volumeName"):
         yield "", claim["spec"]["volumeName"]
-    for volume in view.by_index(PERSISTENT_VOLUMES, "claim", _path(claim)):
+    for volume in view.by_index(PERSISTENT_VOLUMES, "claim", str(key_of(claim))):
         yield "", name_of(volume)
 
 

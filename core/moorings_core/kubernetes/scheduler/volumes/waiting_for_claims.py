@@ -7,10 +7,9 @@ because it could not provision there.
 from collections.abc import Iterable
 
 from moorings_core.base.component_helpers.volume_marks import awaits_data
-from moorings_core.ports.objects import Key, Object, annotation_of, status_of
+from moorings_core.ports.objects import Key, Object, status_of
 
-from .find_matching_volumes import SELECTED_NODE
-from .volume_binding import is_bound
+from .volume_binding import is_bound, selected_node
 
 
 class PodsWaitingForBinding:
@@ -90,8 +89,4 @@ def _is_usable(claim: Object) -> bool:
 
 def _is_given_back(old: Object | None, new: Object, node: str) -> bool:
     """Whether a claim's selected node was this one and was removed; a claim not yet seen with this node does not count."""
-    return old is not None and _node(old) == node != _node(new)
-
-
-def _node(claim: Object) -> str:
-    return annotation_of(claim, SELECTED_NODE)
+    return old is not None and selected_node(old) == node != selected_node(new)
