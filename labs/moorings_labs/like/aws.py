@@ -6,8 +6,9 @@ from ipaddress import IPv4Network
 from moorings_cloud.aws.permissions import policy
 from moorings_labs.clouds.aws import ADMINISTRATOR_KEY, CREATOR_KEY, SECRET, AwsDouble
 from moorings_labs.clouds.aws.account import LIMITS
+from moorings_labs.node.platform_commands import HOME
 
-from . import aws_state, client
+from . import aws_state
 from .cloud_state import EVERYONE, CloudFaults, CloudState, Instance, Probe
 
 SPOT_PAUSE_SECONDS = 120
@@ -49,7 +50,7 @@ class Aws:
         keys = {"default": ADMINISTRATOR_KEY if subnet else CREATOR_KEY, "owner": ADMINISTRATOR_KEY}
         settings = f"aws_secret_access_key = {SECRET}\nregion = {self.double.region}"
         profiles = "".join(f"[{name}]\naws_access_key_id = {key}\n{settings}\n" for name, key in keys.items())
-        return {f"{client.HOME}/.aws/credentials": profiles}
+        return {f"{HOME}/.aws/credentials": profiles}
 
     def _create_vpc(self, cidr: str) -> None:
         """The lab's nodes have neighbouring addresses whatever their zone, so each zone's subnet has the whole range."""

@@ -10,13 +10,14 @@ from moorings_labs.clouds.gce.catalog import is_given
 from moorings_labs.clouds.gce.double import REGIONS
 from moorings_labs.clouds.gce.identity import CLOUD_PLATFORM
 from moorings_labs.clouds.gce.quotas import QUOTAS
+from moorings_labs.node.platform_commands import HOME
 
-from . import client, gce_state
+from . import gce_state
 from .cloud_state import CloudFaults, CloudState, Instance, Probe
 
 ACCOUNT = "lab-server"
-DEFAULT_CREDENTIALS = f"{client.HOME}/.config/gcloud/application_default_credentials.json"
-OWNER_CREDENTIALS = f"{client.HOME}/.config/gcloud/owner.json"
+DEFAULT_CREDENTIALS = f"{HOME}/.config/gcloud/application_default_credentials.json"
+OWNER_CREDENTIALS = f"{HOME}/.config/gcloud/owner.json"
 
 
 class Gce:
