@@ -6,7 +6,6 @@ from typing import Any
 
 from moorings_core.base.values import names
 from moorings_core.base.values.quantity import to_int
-from moorings_core.config.yaml_reader import duration
 from moorings_core.ports.simulation import SIMULATED, Outage, PodRule, SimulatedGroup, SimulationConfig, Span
 
 from .yaml_reader import (
@@ -40,6 +39,11 @@ def amount(cursor: Cursor) -> int:
     except ValueError:
         pass
     raise cursor.fail(f"expected an amount such as 8 or 256Gi, got {cursor.describe()}")
+
+
+def _seconds(cursor: Cursor) -> float:
+    """Unlike `yaml_reader.duration`, it has the schema below: `with_schema` changes a parser for all its users."""
+    return duration_in(str(cursor.value()), cursor)
 
 
 def _span(cursor: Cursor) -> Span:
@@ -80,7 +84,7 @@ def _zone(cursor: Cursor) -> str:
     return text(cursor)
 
 
-for _parser in (duration, _span):
+for _parser in (_seconds, _span):
     with_schema(_parser, {"type": ["string", "integer"], "examples": ["200ms", "1h30m"]})
 with_schema(amount, {"type": ["string", "integer"], "examples": ["256Gi"]})
 with_schema(_share, {"type": "string", "pattern": "^[0-9.]+%$"})
@@ -136,9 +140,9 @@ _OUTAGE = record(
     {
         "matchLabels": ("match_labels", labels),
         "share": ("share", _share),
-        "after": ("after", duration),
-        "duration": ("duration", duration),
-        "every": ("every", duration),
+        "after": ("after", _seconds),
+        "duration": ("duration", _seconds),
+        "every": ("every", _seconds),
     },
 )
 
@@ -158,9 +162,9 @@ def _outage(cursor: Cursor) -> Outage:
 
 
 def _lease_renew(cursor: Cursor) -> float:
-    if not 0.1 <= duration(cursor) <= 30:
+    if not 0.1 <= _seconds(cursor) <= 30:
         raise cursor.fail(f"expected a duration from 100ms to 30s, got {cursor.describe()}")
-    return duration(cursor)
+    return _seconds(cursor)
 
 
 def _pod_cidrs(cursor: Cursor) -> tuple[str, ...]:
@@ -182,7 +186,7 @@ simulation = record(
     SimulationConfig,
     {
         "podCIDRs": ("pod_cidrs", with_schema(_pod_cidrs, schema_of(list_of(network)))),
-        "leaseRenew": ("lease_renew", with_schema(_lease_renew, schema_of(duration))),
+        "leaseRenew": ("lease_renew", with_schema(_lease_renew, schema_of(_seconds))),
         "pods": ("pods", list_of(with_schema(_pod_rule, schema_of(_POD_RULE)))),
         "outages": ("outages", list_of(with_schema(_outage, schema_of(_OUTAGE)))),
         "stages": ("stages", list_of(with_schema(_stage, {"type": ["string", "object"]}))),
