@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+from pathlib import Path
 
 from moorings_core.base.name_lists import some
 from moorings_core.client.admin_client import with_client
@@ -48,12 +49,19 @@ def require_supported(lab: Lab) -> None:
 def _require_own_roots(lab: Lab) -> None:
     """The nodes of a lab that 0.1 or 0.2 created share the machine's root until they are powered off, whatever release they run."""
     running = [plan for plan in lab.plans if node_processes.pid_of(lab.layout, plan.node.name)]
-    if names := [plan.node.name for plan in running if "root" not in json.loads((plan.root / "init.json").read_bytes())]:
+    if names := [plan.node.name for plan in running if _shares_root(plan.root)]:
         name = lab.state.name
         raise LabError(
             f"lab {name} was not changed, because a release before 0.3.0 created it, and these nodes still run: {some(names)}\n"
             f"Run `moorings node poweroff {name}/NODE` for each, then `moorings up {name}`"
         )
+
+
+def _shares_root(node_root: Path) -> bool:
+    try:
+        return "root" not in json.loads((node_root / "init.json").read_bytes())
+    except (OSError, ValueError):  # a fault has failed the disk of the node, or damaged the file
+        return False
 
 
 def _runs_other_code(lab: Lab, node: str, program: str, port: int) -> bool:
