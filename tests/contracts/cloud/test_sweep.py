@@ -17,8 +17,8 @@ def sweep(tmp_path):
     def run(config, *words, code=0):
         (tmp_path / "cluster.yaml").write_text(json.dumps(config))
         (tmp_path / "kubeconfig").touch()
-        files = ["--config", str(tmp_path / "cluster.yaml"), "--kubeconfig", str(tmp_path / "kubeconfig")]
-        result = CliRunner().invoke(cloud, ["sweep", "--cluster", "gone", *files, *words], catch_exceptions=False)
+        command = ["sweep", "--cluster", "gone", "--config", str(tmp_path / "cluster.yaml"), *words]
+        result = CliRunner().invoke(cloud, command, env={"KUBECONFIG": str(tmp_path / "kubeconfig")}, catch_exceptions=False)
         assert result.exit_code == code, result.output
         return result.stdout
 
