@@ -21,7 +21,7 @@ from moorings_core.kernel.namespaces import enter
 from moorings_core.network import transport_keeper
 from moorings_core.network.bird.daemon import Bird
 from moorings_core.network.peer_cache import PeerCache
-from moorings_core.ports.network import ACCEPTS, VTEP_MAC, Peer, PeerChange, Unreachable
+from moorings_core.ports.network import ACCEPTS, VTEP_MAC, Peer, PeerChange, Transport, Unreachable
 
 pytestmark = pytest.mark.netns
 TRANSPORTS = ["vxlan", "routed", "underlay"]
@@ -200,13 +200,23 @@ def test_the_addresses_for_masquerading_are_those_of_a_fresh_start(fabric, backe
         kept.close()
 
 
-class OfTheFirstRelease:
-    """A transport with no more than the first release asked for."""
+class WithoutOptionalMethods(Transport):
+    """A transport with only the methods that the port requires."""
 
     def __init__(self, inner):
-        self.name, self.overhead, self.accept, self.carry, self.withdraw = (
-            getattr(inner, name) for name in ("name", "overhead", "accept", "carry", "withdraw")
-        )
+        self.name, self._inner = inner.name, inner
+
+    def overhead(self, addresses):
+        return self._inner.overhead(addresses)
+
+    async def accept(self, own, peers):
+        await self._inner.accept(own, peers)
+
+    async def carry(self, own, peers):
+        await self._inner.carry(own, peers)
+
+    async def withdraw(self):
+        await self._inner.withdraw()
 
 
 @pytest.mark.parametrize(("backend", "old"), [*((name, False) for name in TRANSPORTS), ("routed", True)])
@@ -253,5 +263,5 @@ def test_a_peer_that_came_while_the_transport_failed_gets_its_route_at_the_retry
 
 
 def wrapped(swap, name, make):
-    swap._transports[name] = OfTheFirstRelease(make(swap, name))
+    swap._transports[name] = WithoutOptionalMethods(make(swap, name))
     return swap._transports[name]
