@@ -2,10 +2,12 @@
 
 import http.client
 import socket
+import string
 import struct
 from collections.abc import Collection
 from concurrent.futures import ThreadPoolExecutor
 from ipaddress import IPv4Address
+from urllib.parse import quote
 
 from moorings_core.kernel.namespaces import enter
 from moorings_labs.layout import Layout
@@ -68,7 +70,7 @@ def _passes(probe: Probe) -> bool:
             if probe.path:
                 client = http.client.HTTPConnection(probe.destination)
                 client.sock = connection
-                client.request("GET", probe.path)
+                client.request("GET", quote(probe.path, safe=string.punctuation))
                 with client.getresponse() as response:
                     return response.status == 200
         except (OSError, http.client.HTTPException):
