@@ -75,7 +75,7 @@ class Machine:
         """Run shell commands on the machine."""
         command = ["nsenter", "--target", str(self.pid), "--mount", "--net", "--pid", "--wd", "sh", "-ec", script]
         environment = self.environment | {"LAB": self.lab}
-        done = subprocess.run(command, env=environment, input=stdin, capture_output=True, text=True, timeout=timeout)
+        done = patience.run(command, timeout, stdin, env=environment)
         assert not check or done.returncode == 0, f"{script}\n{done.stdout}{done.stderr}"
         return done
 
