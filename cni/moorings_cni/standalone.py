@@ -119,14 +119,13 @@ async def serve_cluster(options: Options, kubeconfig: Path, name: str, addresses
     """Run the pod network of a node of the kubeconfig's cluster until cancelled."""
     from moorings_core.swaps.network.node import NetworkSwap
 
-    client = HttpClient.from_kubeconfig(kubeconfig)
     config = ClusterConfig()
     network = replace(
         config.network, backend=backend, pod_cidrs=options.cidrs or options.inside or config.network.pod_cidrs, mtu=options.mtu
     )
     parameters = {"binDir": str(options.bin_dir), "confDir": str(options.conf_dir), "stickyAddresses": options.sticky}
     parameters |= {"blockSize": options.block_size, "noMasquerade": options.inside, "cloudMetadata": options.cloud_metadata}
-    async with client:
+    async with HttpClient.from_kubeconfig(kubeconfig) as client:
         addresses = addresses or await wait_for_addresses(client, name)
         context = NodeContext(name, addresses, client, replace(config, network=network), options.root, options.run)
         async with in_background(supervise("node condition", partial(keep_available, context, partial(_gets_new_pods, options)))):

@@ -94,7 +94,12 @@ def apply(cluster: ChosenCluster, config: Path | None, output: str, dry_run: boo
 @CONFIG
 @click.option("--delete", is_flag=True, help="delete the resources instead of only listing them")
 @click.option(
-    "--cluster", "uid", default="", metavar="UID", help="select all resources with the owner tag of this deleted cluster; needs --config"
+    "--cluster",
+    "uid",
+    default="",
+    metavar="UID",
+    allow_from_autoenv=False,
+    help="select all resources with the owner tag of this deleted cluster; needs --config",
 )
 @TABLE_OUTPUT
 @click.option("--delete-disks", is_flag=True, help="with --cluster and --delete: also delete its disks and snapshots, with their data")

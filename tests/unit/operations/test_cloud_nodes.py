@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
+
 import pytest
 from click.testing import CliRunner
 
@@ -50,15 +52,8 @@ async def cloud(api, tmp_path, monkeypatch):
     except AlreadyExists:
         await api.client.patch(CONFIG_MAPS, "moorings", "kube-system", {"data": {"cluster.yaml": text}})
 
-    class Client:
-        def __getattr__(self, name):
-            return getattr(api.client, name)
-
-        async def close(self):
-            pass
-
     found = Cloud()
-    monkeypatch.setattr(cloud_nodes.HttpClient, "from_kubeconfig", lambda path: Client())
+    monkeypatch.setattr(cloud_nodes.HttpClient, "from_kubeconfig", lambda path: nullcontext(api.client))
     monkeypatch.setattr(cloud_nodes.backends, "registered", lambda port, name: found)
     return found
 

@@ -1,7 +1,8 @@
 """`cni serve --kubeconfig` on a node that Calico has left."""
 
 import asyncio
-from unittest.mock import AsyncMock, Mock
+from contextlib import nullcontext
+from unittest.mock import Mock
 
 from moorings_cni import install, standalone
 from moorings_core.client.resources import NODES
@@ -22,8 +23,7 @@ async def test_the_condition_is_cleared_once_new_pods_get_our_plugin(api, tmp_pa
     (tmp_path / "10-calico.conflist").touch()
     monkeypatch.setattr(install, "shadowing_problem", looks := Mock(wraps=install.shadowing_problem))
     monkeypatch.setattr(network_condition, "PERIOD_SECONDS", 0.01)
-    monkeypatch.setattr(standalone.HttpClient, "from_kubeconfig", lambda _: api.client)
-    monkeypatch.setattr(api.client, "close", AsyncMock(), raising=False)
+    monkeypatch.setattr(standalone.HttpClient, "from_kubeconfig", lambda _: nullcontext(api.client))
     monkeypatch.setattr(NetworkSwap, "run", lambda _: asyncio.Event().wait())
     options = standalone.Options(tmp_path, tmp_path, tmp_path, tmp_path)
     task = asyncio.create_task(standalone.serve_cluster(options, tmp_path, "n1", ("192.0.2.1",), "vxlan"))
