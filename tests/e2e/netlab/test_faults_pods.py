@@ -80,7 +80,8 @@ def test_a_bare_name_never_means_a_pod_of_another_namespace(lab):
 def test_healing_a_target_leaves_the_faults_of_other_namespaces(lab):
     with lab.fault("partition", DB) as fault:
         refusal = lab.moorings("fault", "heal", DB, "-n", "kube-public", check=False)
-        assert "in the namespace kube-public" in refusal.stderr and fault.is_active
+        assert "in the namespace kube-public" in refusal.stderr
+        assert not fetches(lab, "web", BRIEF)
         lab.moorings("fault", "heal", DB)
         assert not fault.is_active
 

@@ -51,7 +51,7 @@ def test_it_keeps_its_objects_its_pod_and_its_volume(tmp_path):
         assert all(runs_from(lab, node, Path(sys.prefix)) for node in NODES)
         assert f"none: all run {VERSION}" in lab.moorings("upgrade", "plan").stdout
         assert objects_of(lab) == objects
-        assert lab.node("node-1", "cat", "/etc/hostname").stdout == "node-1\n", "the node still has the machine's root"
+        assert lab.node("node-1", "cat", "/etc/hostname").strip() == "node-1", "the node still has the machine's root"
         lab.wait_for("the pod has a new container", lambda: pods.status("shop").get("containerID") not in (None, container), 60)
         pods.ready("shop")
         assert pods.sh("shop", "cat /data/word") == "kept"
