@@ -307,7 +307,8 @@ class Cluster:
         title = self._moorings_command("exec", node, "--", *command)
         environment = outcomes.inherited_environment()
         try:
-            entry = node_entry.entry_for(find_lab(self.name), node, command, environment | search_path.for_root(environment))
+            lab = find_lab(self.name, needs_backends=False)  # only the lab's own processes may have them
+            entry = node_entry.entry_for(lab, node, command, environment | search_path.for_root(environment))
         except (MooringsError, OSError) as error:
             done = outcomes.refused(title, error)
         else:

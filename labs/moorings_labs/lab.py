@@ -2,7 +2,8 @@
 
 from dataclasses import dataclass, replace
 
-from moorings_core.config import load_text
+from moorings_core.config.cluster_file import check_backends, parse
+from moorings_core.config.yaml_reader import parse_document
 from moorings_core.ports.cluster import ClusterConfig
 from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.simulation import CUT_OFF
@@ -137,24 +138,26 @@ def has_ipv6(config: ClusterConfig) -> bool:
     return config.has_lab_ipv6
 
 
-def find_lab(name: str) -> Lab:
+def find_lab(name: str, *, needs_backends: bool = True) -> Lab:
     """Return a lab, with its nodes' files in place also after a reboot of the machine. Raises NoSuchLab, RootlessError.
 
-    For a rootless lab, this process enters its namespaces.
+    For a rootless lab, this process enters its namespaces. With `needs_backends`, the lab's backends have to be installed here.
     """
     entry.join_existing()
-    return read_lab(name)
+    return read_lab(name, needs_backends=needs_backends)
 
 
-def read_lab(name: str) -> Lab:
+def read_lab(name: str, *, needs_backends: bool = True) -> Lab:
     """As `find_lab`, for a caller that only needs files and the API, and stays in the machine's network."""
     state = layouts.load(name)
     if state is None:
         raise no_such_lab(name)
     layout = Layout(state.name, state.number)
     mounting.mount_all(layout)
-    config = node_overrides.apply(layout, load_text(layout.cluster_file.read_text(), str(layout.cluster_file)))
-    return Lab(layout, state, config, platform_record.load(layout))
+    config = parse(parse_document(layout.cluster_file.read_text(), str(layout.cluster_file)))
+    if needs_backends:
+        check_backends(config)
+    return Lab(layout, state, node_overrides.apply(layout, config), platform_record.load(layout))
 
 
 def no_such_lab(name: str) -> NoSuchLab:
