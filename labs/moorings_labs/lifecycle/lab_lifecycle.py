@@ -109,8 +109,7 @@ async def up(
     if state is None:
         _require_creatable(name, config, publish)
     else:
-        await asyncio.to_thread(running_release.require_supported, find_lab(name))
-        layouts.find(name).migrate_cluster_file()
+        await _take_over(find_lab(name))
     programs = await _upstream_programs(name, text, config, platform)
     with locked(name):
         if begun is not None and layouts.load(name) is None:
@@ -172,6 +171,12 @@ def _require_creatable(name: str, config: ClusterConfig, publish: Sequence[Publi
     nodes = config.lab.nodes
     ports = port_publishing.check([*port_publishing.of_nodes(nodes), *publish], [node.name for node in nodes])
     port_publishing.probe(Layout(name, 0), ports)
+
+
+async def _take_over(lab: Lab) -> None:
+    """Refuse a lab that runs a release which is too old, and otherwise migrate its files. Raises LabError."""
+    await asyncio.to_thread(running_release.require_supported, lab)
+    lab.layout.migrate_cluster_file()
 
 
 async def _upstream_programs(name: str, text: str, config: ClusterConfig, platform: Platform | None) -> release.Release | None:

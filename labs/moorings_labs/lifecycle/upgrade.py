@@ -75,7 +75,7 @@ async def restart_outdated(lab: Lab, plans: Sequence[NodePlan], timeout: float) 
         advice = f"To start again with an empty store: `moorings down {name}`, then the `moorings up` that created the lab"
         raise _left_behind(outdated, "the store is in memory, so a restart of the server loses all objects", advice)
     if outdated and not any(program.name == "server" for program in outdated):
-        await api_readiness.wait(lab, [], timeout)  # the servers may have been off, so that nobody could tell the agents' release
+        await api_readiness.wait(lab, [], timeout)  # the first check could not read the agents' release if the servers were off
         await asyncio.to_thread(running_release.require_supported, lab)
     current = [program for program in programs if program not in outdated]
     for position, program in enumerate(outdated):
