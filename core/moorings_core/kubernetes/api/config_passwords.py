@@ -5,13 +5,14 @@ import base64
 from collections.abc import Mapping
 
 from moorings_core.base.log import get_logger
+from moorings_core.client.editing import only_for
 from moorings_core.client.lookup import find
 from moorings_core.client.resources import CONFIG_MAPS, SECRETS
 from moorings_core.config.cluster_map import FILE, NAME, NAMESPACE
 from moorings_core.config.passwords import extract_passwords
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Conflict
-from moorings_core.ports.objects import Object, resource_version_of
+from moorings_core.ports.objects import Object
 
 log = get_logger(__name__)
 POLL_SECONDS = 2.0
@@ -44,8 +45,7 @@ async def move_passwords(client: Client) -> None:
     if not passwords:
         return
     await write_passwords(client, passwords)
-    patch = {"metadata": {"resourceVersion": resource_version_of(stored)}, "data": {FILE: text}}
-    await client.patch(CONFIG_MAPS, NAME, NAMESPACE, patch)
+    await client.patch(CONFIG_MAPS, NAME, NAMESPACE, only_for(stored, {"data": {FILE: text}}))
     log.info("passwords of the cluster file moved to the Secret", names=",".join(passwords))
 
 
