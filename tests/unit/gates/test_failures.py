@@ -162,6 +162,7 @@ def test_only_failures_in_quarantine_do_not_count(tmp_path, listed, code):
 def test_a_test_that_hangs_still_fails_at_its_stretched_limit(tmp_path):
     (tmp_path / "test_a.py").write_text("import signal\ndef test():\n    while True: signal.pause()\n")
     command = [sys.executable, "-m", "pytest", "-p", "pytest_timeout", "-p", "tests.gates.timeout_plugin", "--timeout=0.1"]
+    command += ["-o", "timeout_func_only=true"]  # so short a limit would otherwise also interrupt pytest's own report
     result = run(*command, cwd=tmp_path, PYTHONPATH=str(ROOT), PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
     assert (result.returncode, "Failed: Timeout" in result.stdout) == (1, True), result.stdout
 
