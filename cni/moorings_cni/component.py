@@ -29,7 +29,7 @@ from moorings_core.network.peers import facts, read, spec_ranges
 from moorings_core.ports.backend import require_base
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.errors import ApiError, MooringsError
-from moorings_core.ports.network import Attachment, NetworkBackend, NetworkError, NotReady, Transport
+from moorings_core.ports.network import Attachment, NetworkBackend, NetworkError, NotReady, ReconfigurableNetwork, Transport
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.objects import Object, key_of
 from moorings_core.ports.ranges import fits, standby_ranges, versions_of
@@ -61,8 +61,8 @@ ROUTING_TRANSPORTS = frozenset({"vxlan", "routed", "underlay", "wireguard"})
 """Known to give each peer a route. A transport of another package may rely on the default route"""
 
 
-class CniComponent:
-    """Serves CNI on one node. A `RenumberingNetwork` and a `StartingNetwork`.
+class CniComponent(ReconfigurableNetwork):
+    """Serves CNI on one node.
 
     Parameters confDir and binDir: the runtime's CNI directories, where it does not report them; default: below the agent's directory;
     stickyAddresses: a pod gets the address that a pod of the same name had on this node before, as StatefulSets have use for;

@@ -4,11 +4,12 @@ A pool holds data and knows nothing of requests, names or journals: `volumes` de
 Every method can be called again after a crash in the middle of it.
 """
 
+from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Protocol, runtime_checkable
+from typing import Protocol
 
 from .journal import Journal
 from .records import Record, SnapshotRecord, VolumeRecord
@@ -136,32 +137,36 @@ class Pool(Protocol):
         """Let another process open the pool."""
 
 
-@runtime_checkable
-class VolumeManager(Protocol):
-    """A pool that is not a file system, and allocates space itself in several locations: `create` and `resize` raise PoolFull."""
+class VolumeManager(ABC):
+    """A pool that is not a file system, and allocates space itself in several locations: `create` and `resize` raise PoolFull.
 
+    Its data is on other disks than its journal, and can outlive it.
+    """
+
+    @abstractmethod
     def locate(self, parameters: Mapping[str, str], *, thin: bool) -> str:
         """Return the location of a StorageClass' volumes. Changes nothing. Raises InvalidRequest; PoolFull if this node lacks it."""
 
+    @abstractmethod
     def extent_size(self, location: str) -> int:
         """Return the bytes that sizes are a multiple of."""
 
+    @abstractmethod
     def available(self, location: str) -> int:
         """Return the size of the largest volume that can be created."""
 
+    @abstractmethod
     def condition(self, record: VolumeRecord) -> str:
         """Return what is wrong with a volume, or ""."""
 
+    @abstractmethod
     async def monitor(self) -> None:
         """Report problems of the locations until cancelled, and then interrupt the calls that take long."""
 
-
-@runtime_checkable
-class DescribesVolumes(Protocol):
-    """A pool whose data is on other disks than its journal, and can outlive it."""
-
+    @abstractmethod
     def describe(self, record: VolumeRecord, claim: Mapping[str, str]) -> None:
         """Store a volume's claim with its data."""
 
+    @abstractmethod
     def rediscover(self, parameters: Mapping[str, str], journal: Journal[VolumeRecord]) -> Mapping[str, Mapping[str, str]]:
         """Enter the volumes in a class' location that the journal lacks. Return the claims of all volumes that exist, by id."""

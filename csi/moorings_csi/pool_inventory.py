@@ -12,7 +12,6 @@ from . import inventory
 from .ephemeral import INLINE
 from .errors import DamagedRecord
 from .ledger import Ledger, exclusive
-from .pool import DescribesVolumes
 from .records import VolumeClaim, VolumeRecord
 from .volume_locks import VolumeLocks
 from .volumes import Volumes
@@ -40,16 +39,16 @@ class PoolInventory:
     def _record(self, volume_id: str, claim: Mapping[str, str]) -> None:
         with self._ledger.claims_lock:
             record = self._volumes.get(volume_id)
-            if isinstance(self._ledger.pool, DescribesVolumes):
-                self._ledger.pool.describe(record, claim)
+            if self._ledger.manager:
+                self._ledger.manager.describe(record, claim)
             elif self._claim(volume_id) != claim:
                 self._ledger.claims.put(VolumeClaim(volume_id, claim))
 
     @exclusive
     def _scan(self, parameters: Mapping[str, str]) -> list[csi.ListVolumesResponse.Entry]:
         journal = self._ledger.volumes
-        if isinstance(self._ledger.pool, DescribesVolumes):
-            claims = self._ledger.pool.rediscover(parameters, journal)
+        if self._ledger.manager:
+            claims = self._ledger.manager.rediscover(parameters, journal)
         else:
             records = self._volumes.list()
             stored = self._volumes.stored()

@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from moorings_cloud.engine.infrastructure import infrastructure
 from moorings_core.config.backends import create
 from moorings_core.network.transport_keeper import create_transport
 from moorings_core.ports.backend import Unsupported
@@ -31,6 +32,16 @@ class Raft(Loose, Transport): ...
 raft = Backend(lambda context, parameters: Raft())
 loose = Backend(lambda context, parameters: Loose())
 
+class Plain:
+    def create(self, context, parameters): return self
+    async def run(self): ...
+
+class Configurable(Plain):
+    def configure(self, *arguments): ...
+
+plain = Plain()
+configurable = Configurable()
+
 async def create(context, parameters):
     return Loose()
 """
@@ -38,7 +49,9 @@ async def create(context, parameters):
 
 @pytest.fixture(autouse=True)
 def rafts(tmp_path):
-    install(tmp_path, "rafts", PACKAGE, "[moorings.network]\nraft = rafts:raft\nloose = rafts:loose\n[moorings.store]\nloose = rafts\n")
+    components = "plain = rafts:plain\nconfigurable = rafts:configurable\n"
+    networks = f"[moorings.network]\nraft = rafts:raft\nloose = rafts:loose\n{components}"
+    install(tmp_path, "rafts", PACKAGE, f"{networks}[moorings.dns]\n{components}[moorings.store]\nloose = rafts\n")
     with importable(tmp_path):
         yield
 
@@ -57,3 +70,18 @@ async def test_a_class_without_its_base_is_refused_with_the_remedy(tmp_path):
         create_transport(NODE, NetworkConfig(backend="loose"))
     with pytest.raises(MooringsError, match=r"rafts.Loose has to derive from moorings_core.ports.store.Store"):
         await create("store", "loose", StoreContext(tmp_path), {})
+
+
+@pytest.mark.parametrize(("port", "base"), [("network", "ReconfigurableNetwork"), ("dns", "ReconfigurableDns")])
+def test_a_component_needs_its_base_only_for_optional_methods(port, base):
+    assert type(create(port, "plain", NODE, {})).__name__ == "Plain"
+    with pytest.raises(MooringsError, match=rf"rafts.Configurable has to derive from moorings_core.ports.{port}.{base}"):
+        create(port, "configurable", NODE, {})
+
+
+def test_a_resource_type_without_its_base_is_refused():
+    with (
+        pytest.raises(MooringsError, match=r"object has to derive from moorings_cloud.engine.provider.ResourceType"),
+        infrastructure("raft", {"route": object()}),
+    ):
+        pass

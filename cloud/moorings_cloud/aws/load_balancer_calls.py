@@ -6,6 +6,7 @@ from typing import Any
 
 from moorings_cloud.engine.errors import CloudError, ResourceExists, ResourceNotFound
 from moorings_cloud.engine.model import Observed, Resource, Spec
+from moorings_cloud.engine.provider import ResourceType
 from moorings_core.base.log import get_logger
 
 from .client import Api
@@ -21,7 +22,7 @@ PRIVATE_LINK = "EnforceSecurityGroupInboundRulesOnPrivateLinkTraffic"
 KINDS = ("tags", "attributes", "listeners")
 
 
-class LoadBalancers:
+class LoadBalancers(ResourceType):
     """Load balancers by their names, which are unique in a region.
 
     group_names: the names of this cluster's security groups by id; nodes_group: the name of the shared one that lets nobody in.

@@ -5,6 +5,7 @@ from ipaddress import IPv4Network, IPv6Network, ip_network
 
 from moorings_cloud.engine.errors import InvalidConfiguration
 from moorings_cloud.engine.model import Observed, Resource
+from moorings_cloud.engine.provider import ResourceType
 
 from .client import Api
 from .facts import Machine
@@ -43,7 +44,7 @@ def _contains(outer: IPv4Network | IPv6Network, inner: IPv4Network | IPv6Network
     return outer.version == inner.version and first <= int(inner.network_address) <= int(inner.broadcast_address) <= last
 
 
-class Prefixes:
+class Prefixes(ResourceType):
     """The prefixes of instances' first interfaces that are for pods, by instance."""
 
     mutable = frozenset({"prefixes"})

@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Literal
 
 from moorings_cloud.engine.model import Observed, Resource
+from moorings_cloud.engine.provider import ResourceType
 from moorings_core.ports.objects import Object
 from moorings_core.ports.ranges import routed_ranges
 
@@ -30,7 +31,7 @@ def node_routes(nodes: Sequence[Object], facts: Facts, name: str, mode: Mode) ->
     return [Resource("route", key, STACK, {"instance": each, "forwards": True}) for key, each in sorted(found)]
 
 
-class Routes:
+class Routes(ResourceType):
     """Routes by "TABLE/RANGE". They have no tags: a cluster owns those in its pod ranges, unless they lead to another's machine."""
 
     mutable = frozenset({"instance", "forwards"})

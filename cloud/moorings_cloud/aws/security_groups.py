@@ -5,6 +5,7 @@ from typing import Any
 
 from moorings_cloud.engine.errors import QuotaExceeded, ResourceExists, ResourceNotFound
 from moorings_cloud.engine.model import Observed, Resource
+from moorings_cloud.engine.provider import ResourceType
 
 from .client import Api
 from .errors import completing
@@ -15,7 +16,7 @@ from .tags import RESOURCE, Owner, changes, managed, of_pairs, pairs
 from .tags import STACK as STACK_TAG
 
 
-class SecurityGroups:
+class SecurityGroups(ResourceType):
     """Groups by their names, which are unique in a VPC. All their rules are managed: one more would let in who is not meant to."""
 
     mutable = frozenset({"rules", "tags"})
@@ -93,7 +94,7 @@ class SecurityGroups:
         return Observed("security-group", name, stack, spec, {"id": given["GroupId"]}, owned)
 
 
-class NodeAccess:
+class NodeAccess(ResourceType):
     """What the groups of load balancers may reach in a group of nodes. The resource's name is the id of the nodes' group.
 
     Rules are known by their description, and others are left alone. group_names: the names of this cluster's groups by id.

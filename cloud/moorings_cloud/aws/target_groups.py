@@ -7,6 +7,7 @@ from typing import Any
 from moorings_cloud.engine.errors import CloudError, InvalidConfiguration, ResourceNotFound
 from moorings_cloud.engine.members import MemberChange
 from moorings_cloud.engine.model import Observed, Resource
+from moorings_cloud.engine.provider import ResourceType
 
 from .client import Api
 from .elb_attributes import Balancing
@@ -18,7 +19,7 @@ CHUNK = 100
 """Targets in one call, as upstream's provider has it"""
 
 
-class TargetGroups:
+class TargetGroups(ResourceType):
     """Target groups by their names, which are unique in a region."""
 
     mutable = frozenset({"health", "attributes", "targets", "tags"})

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Mapping
 from typing import Any
 
-from moorings_cloud.engine.provider import ClusterView, MembersByNode
+from moorings_cloud.engine.provider import ClusterView
 from moorings_core.ports.objects import Object, name_of
 
 from .context import Cloud
@@ -44,7 +44,7 @@ class BalancedNodes:
         """Take in the changes of nodes; return whether all load balancers have to be planned."""
         self._take_changes()
         changed, self._kinds_changed, self._built = self._kinds_changed, False, None
-        return changed or not isinstance(self._cloud.provider, MembersByNode)
+        return changed
 
     def _take_changes(self) -> None:
         changes, before = self._nodes.take_changes(), self._summary()
@@ -55,11 +55,10 @@ class BalancedNodes:
     def _count(self, nodes: Mapping[str, Object | None]) -> None:
         provider, view = self._cloud.provider, ClusterView(self._cloud.cluster, self._cloud.name, (), self._facts)
         self.has_unknown |= any(provider.lacks_machine(node, view) for node in nodes.values() if node is not None)
-        if isinstance(provider, MembersByNode):
-            kinds = {name: provider.node_kind(node, view) for name, node in nodes.items() if node is not None}
-            self._counts -= Counter(self._kinds.pop(name) for name in nodes if name in self._kinds)
-            self._counts.update(kinds.values())
-            self._kinds.update(kinds)
+        kinds = {name: provider.node_kind(node, view) for name, node in nodes.items() if node is not None}
+        self._counts -= Counter(self._kinds.pop(name) for name in nodes if name in self._kinds)
+        self._counts.update(kinds.values())
+        self._kinds.update(kinds)
 
     def _summary(self) -> tuple[bool, set[Hashable]]:
         return bool(self._kinds), self._counts.keys() - {None}

@@ -13,7 +13,7 @@ from typing import Any
 
 from moorings_cloud.engine.errors import CloudError
 from moorings_cloud.engine.model import Resource, ResourceKey
-from moorings_cloud.engine.provider import ClusterView, RoutesByNode
+from moorings_cloud.engine.provider import ClusterView
 from moorings_core.base.log import get_logger
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.resources import NODES
@@ -86,8 +86,7 @@ class RouteController:
         self._nodes.take_changes()
         self._index, self._failed, self._unrouted = None, set(), OrderedDict()
         view = ClusterView(self._cloud.cluster, self._cloud.name, self._nodes.nodes if self._wanted else (), self._facts())
-        if isinstance(self._cloud.provider, RoutesByNode):
-            self._index = RouteIndex(self._cloud.provider, view)
+        self._index = RouteIndex(self._cloud.provider, view)
         desired = self._desired(view)
         if self._cloud.stacks.is_settled(ROUTES, desired):
             unroutable = await self._unroutable(view.nodes)
@@ -179,7 +178,7 @@ class RouteController:
         patches = []
         for node in nodes:
             name, needed = name_of(node), provider.routes([node], view)
-            own = provider.routes_of(node, view) if isinstance(provider, RoutesByNode) else needed
+            own = provider.routes_of(node, view)
             absent = {resource.key for resource in needed if self._cloud.stacks.inventory.get(resource.key) is None}
             wanted = CREATED if absent.isdisjoint(route.key for route in own) else MISSING
             if name in unroutable:

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from moorings_cloud.engine.errors import CloudError
 from moorings_cloud.engine.model import Resource, ResourceKey
-from moorings_cloud.engine.provider import ClusterView, RoutesByNode
+from moorings_cloud.engine.provider import ClusterView, Provider
 from moorings_core.ports.objects import Object, name_of
 
 Claim = ResourceKey | str
@@ -23,7 +23,7 @@ class Part(NamedTuple):
 class RouteIndex:
     """The routes of all nodes, for the facts of one view."""
 
-    def __init__(self, provider: RoutesByNode, view: ClusterView) -> None:
+    def __init__(self, provider: Provider, view: ClusterView) -> None:
         self._provider, self.view = provider, replace(view, nodes=())
         self._nodes: dict[str, Object] = {}
         self.invalid: set[str] = set()

@@ -19,7 +19,7 @@ from .inventory import Inventory
 from .members import MemberChange
 from .model import Observed, Resource, ResourceKey, references, resolve
 from .plan import Step
-from .provider import ChangesMembers, ResourceType
+from .provider import ResourceType
 
 log = get_logger(__name__)
 T = TypeVar("T")
@@ -85,8 +85,8 @@ class Executor:
 
     async def _change_members(self, key: ResourceKey, field: str, change: MemberChange, token: str) -> None:
         kind, outputs = self._types[key.type], self._inventory.outputs(key)
-        if outputs is None or not isinstance(kind, ChangesMembers):
-            raise CloudError(f"{key} no longer exists, or its members can't be changed individually")
+        if outputs is None:
+            raise CloudError(f"{key} no longer exists")
         await self.call(partial(kind.change_members, key.name, outputs, change, token))
         self._inventory.put_members(key, field, change)
         log.info("cloud resource changed", verb="update", resource=str(key), reason=f"{field} differs")

@@ -40,7 +40,7 @@ class Reference(NamedTuple):
 class Resource:
     """A resource as it should be. stack: the Service that it is made for, as "namespace/name", or a name for what several share.
 
-    members: the rule of a field that lists nodes, see `provider.MembersByNode`.
+    members: the rule of a field that lists nodes, see `Provider.node_kind`.
     """
 
     type: str

@@ -7,39 +7,56 @@ and raises CloudError.
 from abc import ABC, abstractmethod
 from collections.abc import Collection, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Literal, NamedTuple, Protocol, runtime_checkable
+from typing import Any, Literal, NamedTuple, Protocol
 
 from moorings_core.ports.backend import Unsupported
 from moorings_core.ports.objects import Object, uid_of
 
+from .errors import CloudError
 from .intents import Intent
 from .members import MemberChange
 from .model import Observed, Resource, ResourceKey
 
 
-class ResourceType(Protocol):
+class ResourceType(ABC):
     """How resources of one type are read, created, changed and deleted. Every call waits until the cloud has done what is asked."""
 
     mutable: frozenset[str]
     """The fields of a spec that `update` can change; for others the resource is replaced"""
 
+    @abstractmethod
     def list(self) -> Sequence[Observed]:
         """Return all that have the owner tag of this cluster, from as many pages as there are."""
 
+    @abstractmethod
     def find(self, name: str) -> Observed | None:
         """Return a resource by its name, whoever owns it: `Observed.owned` says whether this cluster does."""
 
+    @abstractmethod
     def create(self, resource: Resource, token: str) -> Observed:
         """Create a resource with the owner tag; references in its spec are resolved. Raises ResourceExists.
 
         token: the same for repetitions of one creation, for clouds that recognize them.
         """
 
+    @abstractmethod
     def update(self, resource: Resource, observed: Observed, fields: Sequence[str], token: str) -> Observed:
         """Change fields, and no others."""
 
+    @abstractmethod
     def delete(self, observed: Observed, token: str) -> None:
         """Delete a resource; one that is gone is no error. Raises ResourceInUse."""
+
+    def change_members(self, name: str, outputs: Mapping[str, str], change: MemberChange, token: str) -> None:
+        """Add members to a resource that has `Resource.members`, then remove others. After a CloudError the whole list goes to `update`."""
+        raise CloudError(f"the members of {name} can't be changed individually")
+
+    def is_abandoned(self, observed: Observed) -> bool:
+        """Whether a listed resource that this cluster no longer needs is of no use to another cluster either.
+
+        The owner tag proves that. A type that is known only by address ranges has to see that the resource's machine is gone.
+        """
+        return True
 
 
 @dataclass(frozen=True, slots=True)
@@ -186,40 +203,17 @@ class Provider(ABC):
         """
         return {}
 
-
-@runtime_checkable
-class RoutesByNode(Protocol):
-    """A provider whose routes each depend on one node. Without it all routes are planned when a node changes."""
-
     def routes_of(self, node: Object, view: ClusterView) -> Sequence[Resource]:
-        """Return a node's part of `routes`. `view.nodes` may lack any other node, there too. Pure.
+        """Return a node's part of `routes`. Nodes whose parts overlap are planned together. `view.nodes` may lack any other node. Pure.
 
-        `routes` may have more that all nodes share, such as a firewall rule. A node is not taken out of service for lack of that.
+        Leave out what all nodes share, such as a firewall rule. A node is not taken out of service for lack of that.
         """
-
-
-@runtime_checkable
-class MembersByNode(Protocol):
-    """A provider whose resources list nodes only by `Resource.members`. Without it whole lists are compared when a node changes."""
+        return self.routes([node], view)
 
     def node_kind(self, node: Object, view: ClusterView) -> Hashable:
-        """Return what else `load_balancer` and `shared` take from a node, such as its zone, or None. `view.nodes` is empty. Pure.
+        """Return what `load_balancer` and `shared` take from a node beside `Resource.members`, such as its zone, or None. Pure.
 
-        They are planned again when the first node of a kind comes or the last one goes.
+        They are planned again when the first node of a kind comes or the last one goes, and by default whenever a node changes.
+        `view.nodes` is empty.
         """
-
-
-@runtime_checkable
-class ChangesMembers(Protocol):
-    """The type of resources that have `Resource.members`."""
-
-    def change_members(self, name: str, outputs: Mapping[str, str], change: MemberChange, token: str) -> None:
-        """Add members, then remove others. After a CloudError the whole list goes to `update`."""
-
-
-@runtime_checkable
-class HasNoOwnerTag(Protocol):
-    """The type of resources that are known as a cluster's only by its address ranges, which another cluster may have too."""
-
-    def is_abandoned(self, observed: Observed) -> bool:
-        """Whether the machine that a resource was made for is gone."""
+        return object()

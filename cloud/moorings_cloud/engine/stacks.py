@@ -5,13 +5,15 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
+from moorings_core.ports.backend import require_base
+
 from .errors import CloudError, InvalidConfiguration, OutcomeUnknown
 from .executor import Executor, Result
 from .intents import IntentLog
 from .inventory import GRACE, Inventory
 from .model import Observed, Resource, ResourceKey
 from .plan import Step, plan
-from .provider import HasNoOwnerTag, ResourceTypes
+from .provider import ResourceType, ResourceTypes
 
 THREADS = 16
 DELETING_THREADS = 4
@@ -38,6 +40,8 @@ class Stacks:
     """All stacks of one cluster in one cloud."""
 
     def __init__(self, provider: ResourceTypes, intents: IntentLog) -> None:
+        for kind in provider.types.values():
+            require_base(kind, ResourceType)
         self._provider, self._intents = provider, intents
         self._threads = ThreadPoolExecutor(THREADS, thread_name_prefix=f"cloud-{provider.name}")
         self._deleting = ThreadPoolExecutor(DELETING_THREADS, thread_name_prefix=f"cloud-{provider.name}-deletes")
@@ -85,8 +89,7 @@ class Stacks:
 
     def may_be_foreign(self, resource: Observed) -> bool:
         """Whether a resource that looks like this cluster's could belong to another one."""
-        kind = self.types[resource.type]
-        return isinstance(kind, HasNoOwnerTag) and not kind.is_abandoned(resource)
+        return not self.types[resource.type].is_abandoned(resource)
 
     async def apply(self, stack: str, desired: Sequence[Resource], only: Collection[ResourceKey] | None = None) -> Sequence[Observed]:
         """Make a stack what it should be and return its resources. Not for concurrent calls for the same stack.

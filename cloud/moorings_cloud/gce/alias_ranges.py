@@ -8,6 +8,7 @@ from collections.abc import Sequence
 
 from moorings_cloud.engine.errors import ResourceNotFound
 from moorings_cloud.engine.model import Observed, Resource
+from moorings_cloud.engine.provider import ResourceType
 from moorings_core.base.log import get_logger
 
 from .api import Api, Request
@@ -20,7 +21,7 @@ SERVICE = "instances"
 STACK = "routes"
 
 
-class AliasRanges:
+class AliasRanges(ResourceType):
     """Resources are named "ZONE/INSTANCE". Spec: {"ranges": [CIDR, ...]}, sorted."""
 
     mutable = frozenset({"ranges"})

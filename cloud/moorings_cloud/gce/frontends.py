@@ -8,6 +8,7 @@ from collections.abc import Sequence
 
 from moorings_cloud.engine.errors import CloudError, ForeignResource, OutcomeUnknown, ResourceNotFound
 from moorings_cloud.engine.model import Observed, Resource, Spec
+from moorings_cloud.engine.provider import ResourceType
 
 from .api import Api, Request
 from .frontend_change import ADDRESSES, RULES, FrontendChange
@@ -16,7 +17,7 @@ from .paths import Json, Mark, mark_of, path_of, plain_address
 from .resources import OURS
 
 
-class Frontends:
+class Frontends(ResourceType):
     """Frontends in one region. Spec: scheme, ipVersion, and what `mutable` names as far as it is asked for; held is ""."""
 
     mutable = frozenset({"rules", "held", "backendService", "address", "networkTier", "subnetwork", "allowGlobalAccess", "labels"})

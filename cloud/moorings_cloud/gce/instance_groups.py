@@ -9,6 +9,7 @@ from dataclasses import replace
 from moorings_cloud.engine.errors import CloudError, InvalidConfiguration, OutcomeUnknown, ResourceExists, ResourceNotFound
 from moorings_cloud.engine.members import MemberChange
 from moorings_cloud.engine.model import Observed, Resource
+from moorings_cloud.engine.provider import ResourceType
 
 from .api import Api, Request
 from .instances import filters_for
@@ -19,7 +20,7 @@ SERVICE = "instance_groups"
 NAMES_A_FILTER = 50
 
 
-class InstanceGroups:
+class InstanceGroups(ResourceType):
     """Groups in all zones of the region. Spec: {"instances": [NAME, ...]}, sorted."""
 
     mutable = frozenset({"instances"})

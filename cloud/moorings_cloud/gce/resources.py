@@ -6,6 +6,7 @@ from typing import Any
 
 from moorings_cloud.engine.errors import AccessDenied, ResourceNotFound
 from moorings_cloud.engine.model import Observed, Resource, Spec
+from moorings_cloud.engine.provider import ResourceType
 
 from .api import Api, Request
 from .api_errors import Outdated
@@ -33,7 +34,7 @@ class Kind:
     has_fingerprint: bool = False
 
 
-class JsonResources:
+class JsonResources(ResourceType):
     """The resources of one kind in one place: {"project": P, "region": R}, or {"project": P} for global ones.
 
     names: a filter that passes all of ours. optional: none is made any more, so the caller need not be allowed to list them.

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Literal, overload
 
 from moorings_core.base.entry_points import DECLARED
 from moorings_core.base.entry_points import installed as installed
-from moorings_core.ports.backend import Backend, Component, Preflight, require_base
+from moorings_core.ports.backend import Backend, Component, Preflight, require_base, require_base_if_used
 from moorings_core.ports.errors import MooringsError, reason_of
 
 from . import named_paths
@@ -75,7 +75,18 @@ def create(port: str, name: str, context: Any, parameters: Mapping[str, Any]) ->
     """Make what the backend `name` of a port is for, see `ports.backend`. Raises as `load`, and what the backend raises."""
     named_paths.share_parameters(port, parameters, create=True)
     made = load(port, name).create(context, parameters)
-    return _checked_store(made) if port == "store" else made
+    match port:
+        case "store":
+            return _checked_store(made)
+        case "network":
+            from moorings_core.ports.network import ReconfigurableNetwork
+
+            return require_base_if_used(made, ReconfigurableNetwork)
+        case "dns":
+            from moorings_core.ports.dns import ReconfigurableDns
+
+            return require_base_if_used(made, ReconfigurableDns)
+    return made
 
 
 def disks(name: str, parameters: Mapping[str, Any]) -> Disks:

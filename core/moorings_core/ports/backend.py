@@ -15,8 +15,8 @@ the backend runs, and `parameters` come from the cluster file. `config.backends.
 
 The group `moorings.disks` is for storage backends: its functions have no context, see `disks`.
 
-Protocols describe a backend's optional functions: `Preflight` here, `network.NetworkBackend`, `proxy.StandaloneProxy`. What has more
-methods than a component derives from its port's base class, such as `network.Transport`, whose optional methods have defaults.
+Optional methods have defaults in their port's base class, such as `network.Transport`. Protocols remain for a module's optional
+functions, such as `Preflight`, and for abilities that have no default because callers take another course without them.
 """
 
 from collections.abc import Mapping
@@ -98,3 +98,17 @@ def require_base(made: T, base: type) -> T:
         own = type(made)
         raise MooringsError(f"the class {own.__module__}.{own.__qualname__} has to derive from {base.__module__}.{base.__name__}")
     return made
+
+
+def require_base_if_used(made: T, base: type) -> T:
+    """Return a component that a backend has made. It needs the base class of its port only for the methods beside `run`.
+
+    Args:
+        made: The component that the backend's factory returned.
+        base: The base class of the backend's port.
+
+    Raises:
+        MooringsError: It has such a method without deriving from the base class, so that the method would never be called.
+    """
+    methods = [name for name in vars(base) if not name.startswith("_") and name != "run"]
+    return require_base(made, base) if any(hasattr(made, name) for name in methods) else made

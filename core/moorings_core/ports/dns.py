@@ -26,9 +26,10 @@ Contract suite: moorings_testing.contracts.dns.
 """
 
 import ipaddress
+from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Sequence
 from enum import Enum
-from typing import NamedTuple, Protocol, runtime_checkable
+from typing import NamedTuple
 
 from . import kinds
 from .node import NodeContext
@@ -78,19 +79,6 @@ class EndpointRole(Enum):
         return {"ready": is_ready, "serving": self is not EndpointRole.WITHDRAWN, "terminating": not is_ready}
 
 
-@runtime_checkable
-class ReconfigurableDns(Protocol):
-    """A DNS component that follows a swap without a restart."""
-
-    def configure(self, context: NodeContext, role: EndpointRole, /) -> None:
-        """Use the DNS settings of this context, and publish the role. May be called before `run`.
-
-        Args:
-            context: The node's context, with the new DNS settings.
-            role: The server's role, which determines its endpoint's conditions.
-        """
-
-
 class Question(NamedTuple):
     """A DNS question.
 
@@ -107,27 +95,36 @@ Responder = Callable[[bytes], Awaitable[bytes]]
 """A coroutine function that returns the response to a DNS query."""
 
 
-@runtime_checkable
-class ComparableDns(Protocol):
-    """A DNS component that lets a swap try other settings on the names in use. Its methods are called during `run`."""
+class ReconfigurableDns(ABC):
+    """A DNS component that follows a swap without a restart."""
 
-    def questions_in_use(self) -> Sequence[Question]:
-        """Return questions for outside names that clients rely on, the most important first."""
+    @abstractmethod
+    async def run(self) -> None:
+        """Serve until cancelled, as `backend.Component` describes."""
 
-    def responder(self, context: NodeContext, /) -> Responder:
-        """Return a function that answers as this server would with the context's DNS settings. Clients are not affected."""
-
-
-@runtime_checkable
-class StandbyDns(Protocol):
-    """A DNS component that can leave a process behind, which answers while the agent is away. See `component_helpers.dns_standby`."""
-
-    def enable_standby(self, agent_port: int, /) -> None:
-        """Turn on the standby process. Only an agent calls this, before `run`.
+    @abstractmethod
+    def configure(self, context: NodeContext, role: EndpointRole, /) -> None:
+        """Use the DNS settings of this context, and publish the role. May be called before `run`.
 
         Args:
-            agent_port: The TCP port that agents of all releases listen on.
+            context: The node's context, with the new DNS settings.
+            role: The server's role, which determines its endpoint's conditions.
         """
+
+    def questions_in_use(self) -> Sequence[Question]:
+        """Return questions for outside names that clients rely on, the most important first. This is called during `run`."""
+        return ()
+
+    def responder(self, context: NodeContext, /) -> Responder | None:
+        """Return a function that answers as this server would with the context's DNS settings. This is called during `run`.
+
+        Clients are not affected. With None, a swap does not try its settings on the names in use.
+        """
+        return None
+
+    def enable_standby(self) -> bool:
+        """Leave a process behind that answers while the agent is away, and return True. Only an agent calls this, before `run`."""
+        return False
 
 
 def cluster_dns_ip(cidr: str) -> str:

@@ -384,13 +384,17 @@ class Transport(ABC):
         """
 
 
-@runtime_checkable
-class ReconfigurableNetwork(Protocol):
+class ReconfigurableNetwork(ABC):
     """A component that wires pods and takes a new configuration while it runs.
 
     It gives no pod the last address of a range, which the probes of a swap use. Any other component is probed with real pods.
     """
 
+    @abstractmethod
+    async def run(self) -> None:
+        """Serve until cancelled, as `backend.Component` describes."""
+
+    @abstractmethod
     def check_change(self, source: NetworkConfig, target: NetworkConfig) -> None:
         """Check that the configuration can change from `source` to `target`. This blocks.
 
@@ -402,6 +406,7 @@ class ReconfigurableNetwork(Protocol):
             NetworkError: Running pods can't follow the change.
         """
 
+    @abstractmethod
     async def configure(self, active: NetworkConfig, standby: Sequence[NetworkConfig]) -> None:
         """Apply a swap's configurations, and wait until pods send packets that fit all of them and receive those of any.
 
@@ -413,6 +418,7 @@ class ReconfigurableNetwork(Protocol):
             NetworkError: The configurations can't be applied.
         """
 
+    @abstractmethod
     def pod_mtu(self, config: NetworkConfig) -> int:
         """Return the MTU that pods have with a configuration. This blocks.
 
@@ -420,13 +426,16 @@ class ReconfigurableNetwork(Protocol):
             NetworkError: The MTU can't be determined.
         """
 
+    @property
+    def is_serving(self) -> bool:
+        """Whether it answers the runtime's calls. A node that has just booted is not Ready until then.
 
-@runtime_checkable
-class RenumberingNetwork(ReconfigurableNetwork, Protocol):
-    """A component that follows changes of the cluster's ranges and of its Node's by the time that `configure` returns."""
+        By default only the runtime decides, and it trusts a CNI configuration that was written before the boot.
+        """
+        return True
 
     def check_ranges(self, pod_cidrs: Sequence[str], *, moves_pods: bool) -> None:
-        """Check that the cluster can get other ranges. This blocks.
+        """Check that the cluster can get other ranges, which the component must follow by the time that `configure` returns. This blocks.
 
         Args:
             pod_cidrs: The ranges after the change.
@@ -435,33 +444,19 @@ class RenumberingNetwork(ReconfigurableNetwork, Protocol):
         Raises:
             NetworkError: This node can't follow.
         """
+        raise NetworkError("the network can't change its ranges: swap to another one first")
 
     def outdated_pods(self) -> Collection[str]:
         """Return the UIDs of the pods whose addresses are not one of each of the node's present ranges."""
-
-
-@runtime_checkable
-class StartingNetwork(Protocol):
-    """A component that says when it can wire pods. A node that has just booted is not Ready until then.
-
-    For any other component only the runtime decides, and it trusts a CNI configuration that was written before the boot.
-    """
-
-    @property
-    def is_serving(self) -> bool:
-        """Whether it answers the runtime's calls."""
-
-
-@runtime_checkable
-class YieldingNetwork(ReconfigurableNetwork, Component, Protocol):
-    """A component that wires pods and can be swapped to and from a foreign CNI plugin."""
+        return ()
 
     def check_sharing(self) -> None:
-        """Check that the component can share the node with a foreign CNI plugin. This blocks.
+        """Check that the component can share the node with a foreign CNI plugin, for a swap to or from that. This blocks.
 
         Raises:
-            NetworkError: Its parameters rule that out.
+            NetworkError: The component or its parameters rule that out.
         """
+        raise NetworkError("the network can't share a node with another CNI plugin")
 
     def share_node(self, *, wires_pods: bool) -> None:
         """Start to share the node with a foreign CNI plugin, without disturbing it. This may be called before `run`.
@@ -469,6 +464,7 @@ class YieldingNetwork(ReconfigurableNetwork, Component, Protocol):
         Args:
             wires_pods: Whether the runtime should call this component for new pods, rather than the foreign plugin.
         """
+        raise Unsupported("the network can't share a node with another CNI plugin")
 
 
 @runtime_checkable

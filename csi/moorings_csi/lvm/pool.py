@@ -20,7 +20,7 @@ from moorings_csi.failpoints import failpoint
 from moorings_csi.image_pool import MIN_SIZE, growing_types, usage_of
 from moorings_csi.journal import Journal
 from moorings_csi.ledger import Role
-from moorings_csi.pool import Features, Space, Usage
+from moorings_csi.pool import Features, Space, Usage, VolumeManager
 from moorings_csi.records import Record, SnapshotRecord, VolumeRecord
 
 from . import copying, descriptions, freezing, logical_volumes, parameters, requirements
@@ -32,7 +32,7 @@ from .monitor import Monitor
 log = get_logger(__name__)
 
 
-class LvmPool:
+class LvmPool(VolumeManager):
     """The logical volumes of one driver, in any of the node's volume groups."""
 
     def __init__(self, root: Path, given: Mapping[str, Any], role: Role = "both") -> None:

@@ -66,7 +66,7 @@ class OtherPorts(NodePort):
         assignment = DriverAssignment(client, plugins, CsiDriverLister(client), context.name)
         components: dict[str, Run] = {
             "events": events.run,
-            "dns": DnsSwap(context, self._resolv_conf, relay.PORT).run,
+            "dns": DnsSwap(context, self._resolv_conf, has_standby=True).run,
             "plugins": plugins.run,
             "storage": StorageDrivers(context, plugins).run,
             "volumes": Sidecars(client, plugins, assignment, None, context.name, events).run,

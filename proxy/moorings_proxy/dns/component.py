@@ -25,7 +25,17 @@ from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICES
 from moorings_core.config.resolv_conf import Upstream, parse_upstreams
 from moorings_core.ports import dns
 from moorings_core.ports.cluster import DnsConfig
-from moorings_core.ports.dns import NAME, NAMESPACE, SERVICE_NAME, EndpointRole, Question, Responder, cluster_dns_ip, service
+from moorings_core.ports.dns import (
+    NAME,
+    NAMESPACE,
+    SERVICE_NAME,
+    EndpointRole,
+    Question,
+    ReconfigurableDns,
+    Responder,
+    cluster_dns_ip,
+    service,
+)
 from moorings_core.ports.errors import AlreadyExists, ApiError, NotFound
 from moorings_core.ports.kinds import EndpointSlice, Node, Service
 from moorings_core.ports.node import NodeContext
@@ -80,7 +90,7 @@ class InformerCluster:
         yield from ((None, piece) for piece in self._slices.by_index("address", address))
 
 
-class DnsComponent:
+class DnsComponent(ReconfigurableDns):
     """Serves DNS on one node. Each run reads the API anew: by what an earlier one knew it would deny Services that came meanwhile."""
 
     def __init__(self, context: NodeContext, upstreams: Callable[[], Sequence[Upstream]], *, open_socket: OpenSocket = socket) -> None:
@@ -108,19 +118,20 @@ class DnsComponent:
             self._running.configure(new, self._upstreams, role)
 
     def questions_in_use(self) -> Sequence[Question]:
-        """See `ports.dns.ComparableDns`."""
+        """See `ports.dns.ReconfigurableDns`."""
         return self._running.questions_in_use() if self._running else ()
 
     def responder(self, context: NodeContext) -> Responder:
-        """See `ports.dns.ComparableDns`."""
+        """See `ports.dns.ReconfigurableDns`."""
         assert self._running
         resolver = Resolver(self._running.zone, Forwarder(_upstreams_of(context)))
         _use_custom_names(resolver, self._running.zone, context.config.services.dns, _own_addresses(context))
         return resolver.respond
 
-    def enable_standby(self, agent_port: int) -> None:
-        """See `ports.dns.StandbyDns`."""
+    def enable_standby(self) -> bool:
+        """See `ports.dns.ReconfigurableDns`."""
         self._has_standby = True
+        return True
 
     async def run(self) -> None:
         """Serve until cancelled. Raises OSError when no port can be had."""

@@ -13,7 +13,6 @@ import pytest
 from moorings_core.base import dns_answers
 from moorings_core.base.component_helpers import dns_standby
 from moorings_core.client.resources import ENDPOINT_SLICES, NODES, SERVICES
-from moorings_core.config.cidr_checks import AGENT_PORT
 from moorings_core.kernel.namespaces import call_in
 from moorings_core.ports.cleanup import CleanupContext
 from moorings_core.ports.cluster import DnsConfig
@@ -51,7 +50,7 @@ class Host:
         config = replace(CONFIG, services=replace(CONFIG.services, dns=SETTINGS))
         context = NodeContext("n1", (NODE, NODE6), self.client, config, self.run, self.run)
         server = DnsComponent(context, lambda: upstreams, open_socket=self.open_socket)
-        server.enable_standby(AGENT_PORT)
+        server.enable_standby()
         return server
 
     def processes(self, name=""):
@@ -156,7 +155,7 @@ async def test_policies_learn_of_the_answers_when_the_agent_is_back(host, monkey
 
 async def test_an_external_dns_ends_the_standby_of_an_earlier_agent(host):
     await host.serve_and_stop()
-    swap = DnsSwap(NodeContext("n1", (NODE,), host.client, CONFIG, host.run, host.run), Path(os.devnull), AGENT_PORT)
+    swap = DnsSwap(NodeContext("n1", (NODE,), host.client, CONFIG, host.run, host.run), Path(os.devnull), has_standby=True)
     await swap.apply(Assignment(Section("dns", ""), "", Choice("external")))
     host.assert_port_is_free()
 

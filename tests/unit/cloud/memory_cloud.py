@@ -12,7 +12,7 @@ from dataclasses import replace
 from moorings_cloud import controller
 from moorings_cloud.engine.errors import InvalidConfiguration, QuotaExceeded, ResourceExists, ResourceInUse, ResourceNotFound
 from moorings_cloud.engine.model import Observed, Reference, Resource
-from moorings_cloud.engine.provider import Instance, Provider, Quota
+from moorings_cloud.engine.provider import Instance, Provider, Quota, ResourceType
 from moorings_core.ports.parameters import Declaration, Parameter
 
 OWNER = "cluster-1"
@@ -21,7 +21,7 @@ WRONG = "memory/wrong"
 """An annotation that makes a Service one that can't be built"""
 
 
-class MemoryType:
+class MemoryType(ResourceType):
     """Resources of one type. fail: called before and after each change with (verb, name, "before" or "after"), and may raise."""
 
     def __init__(self, cloud, name, mutable=()):
@@ -153,9 +153,6 @@ class MemoryCloud(Provider):
 
 class IncrementalCloud(MemoryCloud):
     """Has the optional methods for single nodes, too."""
-
-    def routes_of(self, node, view):
-        return self.routes([node], view)
 
     def instances_of(self, provider_ids, names):
         self.calls.append(("lookup", "", ""))

@@ -12,6 +12,7 @@ from moorings_cloud.aws.permissions import ROLE_PREFIX
 from moorings_cloud.engine.errors import CloudError, ResourceInUse, ResourceNotFound
 from moorings_cloud.engine.model import Observed, Resource
 from moorings_cloud.engine.names import name_of
+from moorings_cloud.engine.provider import ResourceType
 
 from .calls import patiently
 from .ownership import Mark
@@ -33,7 +34,7 @@ def read(api: Api, operation: str, **parameters: Any) -> Item:
         return {}
 
 
-class _Named:
+class _Named(ResourceType):
     def __init__(self, api: Api, mark: Mark) -> None:
         self._api = api
         self._mark = mark

@@ -4,7 +4,7 @@ EC2 has neither unique names nor client tokens for VPCs and gateways, so a lost 
 another name than the one in use, and the next plan deletes it.
 """
 
-from abc import ABC, abstractmethod
+from abc import abstractmethod
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, ClassVar
@@ -13,6 +13,7 @@ from moorings_cloud.aws.client import Api, Item
 from moorings_cloud.aws.errors import completing
 from moorings_cloud.aws.tags import RESOURCE, Tags
 from moorings_cloud.engine.model import Observed, Resource, Spec
+from moorings_cloud.engine.provider import ResourceType
 
 from .calls import patiently
 from .ownership import Mark, tag
@@ -20,7 +21,7 @@ from .ownership import Mark, tag
 NETWORK = "network"
 
 
-class TaggedType(ABC):
+class TaggedType(ResourceType):
     """Resources of EC2 that are found by their tags. kind: as in TagSpecifications; noun: as in operations, such as "RouteTable"."""
 
     kind: ClassVar[str]

@@ -10,6 +10,7 @@ from collections.abc import Callable, Sequence
 
 from moorings_cloud.engine.errors import AccessDenied, CloudError, InvalidConfiguration, ResourceExists, ResourceInUse, ResourceNotFound
 from moorings_cloud.engine.model import Observed, Reference, Resource
+from moorings_cloud.engine.provider import ResourceType
 from moorings_cloud.gce.api import Api
 from moorings_cloud.gce.paths import Json, Mark, last, mark_of
 from moorings_cloud.gce.permissions import permissions
@@ -50,7 +51,7 @@ def list_iam(api: Api, collection: str) -> list[Json]:
         query["pageToken"] = page["nextPageToken"]
 
 
-class _Type:
+class _Type(ResourceType):
     """What the three types have in common. Their names contain a hash of the cluster's UID, so they are unique to it."""
 
     mutable = frozenset[str]()

@@ -1,4 +1,4 @@
-"""The files through which an agent finds and stops the processes that answer DNS while it is away. See `ports.dns.StandbyDns`."""
+"""The files through which an agent finds and stops the processes that answer DNS while it is away. See `ports.dns.ReconfigurableDns`."""
 
 import socket
 from collections.abc import Iterator

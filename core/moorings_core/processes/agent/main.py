@@ -220,7 +220,7 @@ class Agent:
             options.taints,
             options.provider_id,
         )
-        self._dns = DnsSwap(context, options.resolv_conf, PORT)
+        self._dns = DnsSwap(context, options.resolv_conf, has_standby=True)
         settings = PodSettings(
             options.node_name,
             options.addresses,

@@ -19,7 +19,7 @@ from moorings_core.config.backend_calls import call_backend, rehearse_create
 from moorings_core.config.resolv_conf import Upstream
 from moorings_core.ports import dns
 from moorings_core.ports.backend import EXTERNAL_NAMES, Component
-from moorings_core.ports.dns import ComparableDns, EndpointRole, Question, ReconfigurableDns, StandbyDns
+from moorings_core.ports.dns import EndpointRole, Question, ReconfigurableDns
 from moorings_core.ports.errors import ApiError, NotFound
 from moorings_core.ports.losses import enumeration
 from moorings_core.ports.node import NodeContext
@@ -67,9 +67,9 @@ class _Server:
 class DnsSwap:
     """What the agent runs for `services.dns` of the cluster file. `resolv_conf` is the file that new pods inherit from."""
 
-    def __init__(self, context: NodeContext, default_resolv_conf: Path, agent_port: int | None = None) -> None:
-        """agent_port: see `ports.dns.StandbyDns`; without it, no process is left behind."""
-        self._agent_port = agent_port
+    def __init__(self, context: NodeContext, default_resolv_conf: Path, *, has_standby: bool = False) -> None:
+        """has_standby: whether a process may be left behind that answers while the agent is away."""
+        self._has_standby = has_standby
         self.resolv_conf = Path(context.config.services.dns.resolv_conf or default_resolv_conf)
         self._context = context
         self._default_resolv_conf = default_resolv_conf
@@ -122,7 +122,7 @@ class DnsSwap:
         source = directive.source
         target = directive.target
         component: object = self._server.component if self._server and self._server.is_running else None
-        if not isinstance(component, ComparableDns) or source == target or not (external or source.backend == target.backend):
+        if not isinstance(component, ReconfigurableDns) or source == target or not (external or source.backend == target.backend):
             return {}
         dropped = entry_names(source) - entry_names(target)
         rewritten = [Question(name, A) for name in sorted(rewritten_names(target) - rewritten_names(source))]
@@ -131,6 +131,8 @@ class DnsSwap:
         ]
         before = component.responder(self._context_of(assignment, source))
         after = partial(over_udp, external[0]) if external else component.responder(self._context_of(assignment, target))
+        if before is None or after is None:
+            return {}
         comparison = await compare(before, after, questions, with_root=bool(external) or _changes_upstreams(directive))
         self._names_in_use = comparison.kept
         return comparison.to_detail()
@@ -160,16 +162,14 @@ class DnsSwap:
         if server is None or not (server.is_running and server.backend == backend and server.configure(context, role)):
             component = backends.create("dns", backend, context, {})
             await cancel_tasks(self.tasks())
-            if self._agent_port and isinstance(component, StandbyDns):
-                component.enable_standby(self._agent_port)
-            else:
+            if not (self._has_standby and isinstance(component, ReconfigurableDns) and component.enable_standby()):
                 await self._stop_standby()
             server = self._server = _Server(context, component, asyncio.create_task(component.run(), name=f"dns {backend}"))
             server.configure(context, role)
         return server
 
     async def _stop_standby(self) -> None:
-        if self._agent_port:
+        if self._has_standby:
             await asyncio.to_thread(dns_standby.stop, self._context.run)
 
     async def _withdraw(self) -> None:

@@ -19,7 +19,15 @@ from moorings_core.network.transport_keeper import TransportKeeper, create_trans
 from moorings_core.ports.backend import EXTERNAL_NAMES, Preflight
 from moorings_core.ports.errors import ApiError, MooringsError, reason_of
 from moorings_core.ports.gateway import RECOGNIZED
-from moorings_core.ports.network import ACCEPTS, CNI_NETWORK, ERROR, SENDS, ExternalNetwork, NetworkError, StartingNetwork, YieldingNetwork
+from moorings_core.ports.network import (
+    ACCEPTS,
+    CNI_NETWORK,
+    ERROR,
+    SENDS,
+    ExternalNetwork,
+    NetworkError,
+    ReconfigurableNetwork,
+)
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.runtime import NamesCniNetwork, Runtime
 from moorings_core.swaps.choice import Choice
@@ -80,7 +88,7 @@ class NodeNetwork:
         component = self._component()
         if component is None:
             return False
-        return not isinstance(component, StartingNetwork) or component.is_serving or self._marker.exists()
+        return not isinstance(component, ReconfigurableNetwork) or component.is_serving or self._marker.exists()
 
     async def run(self) -> None:
         """Follow the cluster's choice until cancelled. Raises what the backend raises."""
@@ -212,10 +220,10 @@ class NodeNetwork:
         network = with_present_ranges(assignment.config(choice).network, self._context)
         return replace(self._context, config=replace(self._context.config, network=network))
 
-    def _yielding(self, context: NodeContext) -> YieldingNetwork:
+    def _yielding(self, context: NodeContext) -> ReconfigurableNetwork:
         config = context.config.network
         component = backends.create("network", config.backend, context, config.parameters)
-        if not isinstance(component, YieldingNetwork):
+        if not isinstance(component, ReconfigurableNetwork):
             raise NetworkError(f"{config.backend} can't share a node with another CNI plugin")
         return component
 

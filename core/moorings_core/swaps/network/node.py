@@ -13,7 +13,7 @@ from moorings_core.config import backends
 from moorings_core.config.backend_calls import call_backend
 from moorings_core.network.transport_calls import CALL_SECONDS
 from moorings_core.network.transport_keeper import TransportKeeper, create_transport
-from moorings_core.ports.backend import Preflight
+from moorings_core.ports.backend import Preflight, require_base_if_used
 from moorings_core.ports.cluster import NetworkConfig
 from moorings_core.ports.errors import reason_of
 from moorings_core.ports.network import NetworkBackend, NetworkError, ReconfigurableNetwork, Transport
@@ -49,7 +49,7 @@ class NetworkSwap:
     async def run(self) -> None:
         """Wire pods and follow the configuration until cancelled. Raises UnknownBackend, and what the component raises."""
         backend = backends.load("network", self._initial.backend)
-        self.component = component = backend.create(self._context, self._initial.parameters)
+        self.component = component = require_base_if_used(backend.create(self._context, self._initial.parameters), ReconfigurableNetwork)
         self._pods = component if isinstance(component, ReconfigurableNetwork) else None
         self._keeper = TransportKeeper(self._context, self._pods)
         self._choice = self._initial, None

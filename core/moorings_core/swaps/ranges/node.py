@@ -7,7 +7,7 @@ from dataclasses import asdict, replace
 from moorings_core.config.range_record import recorded_ranges
 from moorings_core.ports.backend import EXTERNAL_NAMES
 from moorings_core.ports.errors import reason_of
-from moorings_core.ports.network import NetworkError, RenumberingNetwork
+from moorings_core.ports.network import NetworkError, ReconfigurableNetwork
 from moorings_core.ports.node import NodeContext
 from moorings_core.swaps.choice import RANGES, config_of
 from moorings_core.swaps.directives import Directive, Stage
@@ -86,7 +86,7 @@ class NodeRanges:
         elif directive.stage is Stage.PREPARE and self._probes:
             await self._open_probes(network)
         pods: object = network.component
-        if not isinstance(pods, RenumberingNetwork):
+        if not isinstance(pods, ReconfigurableNetwork):
             return {OUTDATED: 0}
         await self._rewire(set(pods.outdated_pods()).intersection(detail.get(REWIRE, ())))
         return {OUTDATED: len(pods.outdated_pods())}
@@ -102,7 +102,7 @@ class NodeRanges:
         config = config_of(assignment.text)
         network = await self._started_network(assignment)
         pods: object = network.component if network else None
-        if network is None or not isinstance(pods, RenumberingNetwork):
+        if network is None or not isinstance(pods, ReconfigurableNetwork):
             raise NetworkError(f"the network {config.network.backend} can't change its ranges: swap to another one first")
         if "proxy" not in context.ranges.followers:
             raise NetworkError(f"the proxy {config.services.backend} does not run, or can't change its ranges")
