@@ -175,7 +175,7 @@ def _require_creatable(name: str, config: ClusterConfig, publish: Sequence[Publi
 
 async def _take_over(lab: Lab) -> None:
     """Refuse a lab that runs a release which is too old, and otherwise migrate its files. Raises LabError."""
-    await asyncio.to_thread(running_release.require_supported, lab)
+    await asyncio.to_thread(running_release.require_supported, lab, starts_servers=True)
     lab.layout.migrate_cluster_file()
 
 
@@ -360,7 +360,7 @@ async def power_on(lab: Lab, node: str, timeout: float = 60) -> None:
 
 async def _power_on(lab: Lab, node: str, timeout: float) -> None:
     plan = lab.plan(node)
-    await asyncio.to_thread(running_release.require_supported, lab)
+    await asyncio.to_thread(running_release.require_supported, lab, starts_servers=plan.is_server)
     await provide_disk(plan)
     await connect(lab, {node}, timeout)
     await egress.resume(lab, timeout)

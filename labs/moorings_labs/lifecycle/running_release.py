@@ -15,35 +15,41 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import name_of
 from moorings_core.ports.simulation import REAL_NODES
-from moorings_labs.lab import Lab, LabError, has_quorum
+from moorings_labs.lab import Lab, LabError, need_server
 from moorings_labs.node import node_processes
 
-ANSWER_SECONDS = 5.0
 
+def require_supported(lab: Lab, *, starts_servers: bool = False) -> None:
+    """Raise LabError if a process that is too old runs in a lab, or if the API can't say that none does. Blocks.
 
-def require_supported(lab: Lab) -> None:
-    """Raise LabError if a process that is too old runs in a lab. Blocks.
-
-    Only the API knows the releases, so a lab passes while that does not answer: the command may be what repairs it.
+    A caller that starts servers may go on without an answer, because it repairs the API. It asks again before it restarts an agent.
     """
     _require_own_roots(lab)
-    if not (lab.servers and lab.distribution.has("restarts") and has_quorum(lab)):
+    if not (lab.servers and lab.distribution.has("restarts")):
         return
     servers = [node for node in lab.servers if _runs_other_code(lab, node, "server", lab.config.server.port)]
     agents = [node for node, _ in lab.state.nodes if _runs_other_code(lab, node, "agent", AGENT_PORT)]
     if not (servers or agents):
         return
     try:
+        need_server(lab)
         names = with_client(lab.layout.kubeconfig, lambda client: _old_processes(client, servers, agents))
-    except (ApiError, OSError):
-        return
+    except (ApiError, LabError, OSError) as error:
+        if starts_servers:
+            return
+        problem = version_skew.doubt(sorted({*servers, *agents}))
+        raise _refusal(lab, problem, f"`moorings fault heal` and `moorings up {lab.state.name}`") from error
     if names:
-        name = lab.state.name
-        raise LabError(
-            f"{version_skew.complaint(names)}, so lab {name} was not changed\n"
-            f"To keep its pods running: `moorings up {name}` with moorings {version_skew.OLDEST_RUNNING} first\n"
-            f"To restart them: `moorings node poweroff {name}/NODE` for each node, then `moorings up {name}`"
-        )
+        raise _refusal(lab, version_skew.complaint(names), f"`moorings up {lab.state.name}` with moorings {version_skew.OLDEST_RUNNING}")
+
+
+def _refusal(lab: Lab, problem: str, remedy: str) -> LabError:
+    name = lab.state.name
+    return LabError(
+        f"{problem}, so lab {name} was not changed\n"
+        f"To keep its pods running: {remedy} first\n"
+        f"To restart them: `moorings node poweroff {name}/NODE` for each node, then `moorings up {name}`"
+    )
 
 
 def _require_own_roots(lab: Lab) -> None:
@@ -76,7 +82,7 @@ def _runs_other_code(lab: Lab, node: str, program: str, port: int) -> bool:
 
 async def _old_processes(client: Client, servers: list[str], agents: list[str]) -> list[str]:
     """Only the given processes are judged: the API shows the version of before for one that has just started."""
-    async with asyncio.timeout(ANSWER_SECONDS):
+    async with asyncio.timeout(version_skew.ANSWER_SECONDS):
         leases = await identity_lease.list_live_leases(client) if servers else []
         nodes = await all_of(client, NODES, labels=REAL_NODES)
     old_agents = [name_of(node) for node in nodes if name_of(node) in agents and version_skew.has_old_agent(node)]

@@ -74,11 +74,12 @@ async def restart_outdated(lab: Lab, plans: Sequence[NodePlan], timeout: float) 
     if any(program.name == "server" and _has_store_in_memory(lab, program.plan) for program in outdated):
         advice = f"To start again with an empty store: `moorings down {name}`, then the `moorings up` that created the lab"
         raise _left_behind(outdated, "the store is in memory, so a restart of the server loses all objects", advice)
-    if outdated and not any(program.name == "server" for program in outdated):
-        await api_readiness.wait(lab, [], timeout)  # the first check could not read the agents' release if the servers were off
-        await asyncio.to_thread(running_release.require_supported, lab)
+    first_agent = next((program for program in outdated if program.name == "agent"), None)
     current = [program for program in programs if program not in outdated]
     for position, program in enumerate(outdated):
+        if program is first_agent:  # the first check could not read the agents' release if no server answered
+            await api_readiness.wait(lab, [], timeout)
+            await asyncio.to_thread(running_release.require_supported, lab)
         try:
             await asyncio.to_thread(interpreter.adopt, program.plan, program.name, stamp)
         except interpreter.OtherInstallation as error:

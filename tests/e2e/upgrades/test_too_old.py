@@ -63,5 +63,7 @@ def test_old_agents_are_not_restarted_beside_a_server_that_was_off(tmp_path):
     with lab_of_release(tmp_path, LAB, commit=TOO_OLD) as lab:
         agent = pid_of(lab, "node-1")
         lab.moorings("node", "poweroff", "server")
+        refused = lab.moorings("fault", "freeze", "node-1", check=False)
+        assert (refused.returncode, "other code than this runs on node-1" in refused.stderr) == (1, True), refused
         assert REFUSAL + "node-1" in lab.moorings("up", "--no-merge", timeout=200, check=False).stderr
         assert pid_of(lab, "node-1") == agent

@@ -75,6 +75,7 @@ def test_a_service_that_is_too_old_is_refused_only_while_it_runs(host, monkeypat
             return await work(api.client)
 
     monkeypatch.setattr(install_checks, "with_client", lambda kubeconfig, work: asyncio.run(ask_old_cluster(work)))
+    monkeypatch.setattr(systemd_units, "main_pid", lambda role: 1)
     monkeypatch.setattr(install_checks, "_is_listening", lambda port: False)
     assert planned(role) == installation.installed_flags(role)
     monkeypatch.setattr(install_checks, "_is_listening", lambda port: True)

@@ -2,8 +2,8 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from functools import partial
 from pathlib import Path
+from typing import TypeVar
 
 from moorings_core.base.pki.authority import hosts_of
 from moorings_core.base.pki.join_request import MAX_NAME
@@ -11,6 +11,7 @@ from moorings_core.base.pki.node_credentials import NodeCredentials
 from moorings_core.base.values import names
 from moorings_core.client.admin_client import with_client
 from moorings_core.client.resources import NODES
+from moorings_core.clusters.restarts import code_stamp
 from moorings_core.config import installation, load_file
 from moorings_core.config.cidr_checks import AGENT_PORT
 from moorings_core.config.diff import changed_fields
@@ -23,8 +24,10 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig, StoreConfig
 from moorings_core.ports.errors import MooringsError
 
+from . import systemd_units
+
+T = TypeVar("T")
 AGENT_ROOT = Path("/var/lib/moorings/agent")
-ANSWER_SECONDS = 5.0
 TCP_LISTEN = "0A"
 """The state of a listening socket in /proc/net/tcp. Source: Linux include/net/tcp_states.h"""
 
@@ -58,7 +61,7 @@ def check_server(installed: Flags | None, flags: Flags, config: ClusterConfig) -
         return
     old_config = _installed_config(old_data)
     if installed and _is_listening((old_config or config).server.port):
-        _check_releases(old_data / installation.ADMIN_KUBECONFIG, version_skew.refusal)
+        _check_cluster_releases(old_data / installation.ADMIN_KUBECONFIG)
     _check_store(data, old_config.server.store if old_config else None, config.server.store)
     for change in changed_fields(old_config or config, config) if data == old_data else ():
         if change.path in ("network.podCIDRs", "services.CIDRs"):
@@ -88,8 +91,8 @@ def check_agent(installed: Flags | None, flags: Flags, *, joins: bool) -> None:
         raise InstallRefused(
             f"--root {root} does not contain the node's pods and volumes: drain the node, stop the agent and move {old_root} there"
         )
-    if installed and _is_listening(AGENT_PORT):
-        _check_releases(files.kubeconfig, partial(_agent_refusal, name))
+    if installed and _is_listening(AGENT_PORT) and code_stamp.of_process(systemd_units.main_pid("agent")) != code_stamp.installed():
+        _check_agent_release(files.kubeconfig, name)
 
 
 def _is_listening(port: int) -> bool:
@@ -99,22 +102,32 @@ def _is_listening(port: int) -> bool:
     return any(fields[1].endswith(f":{port:04X}") and fields[3] == TCP_LISTEN for fields in sockets)
 
 
-def _check_releases(kubeconfig: Path, find_refusal: Callable[[Client], Awaitable[str]]) -> None:
-    async def ask(client: Client) -> str:
-        async with asyncio.timeout(ANSWER_SECONDS):
-            return await find_refusal(client)
+def _ask(kubeconfig: Path, question: Callable[[Client], Awaitable[T]]) -> T:
+    async def in_time(client: Client) -> T:
+        async with asyncio.timeout(version_skew.ANSWER_SECONDS):
+            return await question(client)
 
+    return with_client(kubeconfig, in_time)
+
+
+def _check_cluster_releases(kubeconfig: Path) -> None:
+    """A server that does not answer is as good as stopped, and the installation may be what repairs it."""
     try:
-        refusal = with_client(kubeconfig, ask)
-    except (MooringsError, OSError):  # the installation may be what repairs the way to the API
+        refusal = _ask(kubeconfig, version_skew.refusal)
+    except (MooringsError, OSError):
         return
     if refusal:
         raise InstallRefused(refusal)
 
 
-async def _agent_refusal(name: str, client: Client) -> str:
-    node = await client.get(NODES, name)
-    return f"{version_skew.complaint([name])}: {version_skew.ADVICE}" if version_skew.has_old_agent(node) else ""
+def _check_agent_release(kubeconfig: Path, name: str) -> None:
+    try:
+        node = _ask(kubeconfig, lambda client: client.get(NODES, name))
+    except (MooringsError, OSError) as error:
+        advice = "repair the API first, or, if you know that it is, run `systemctl stop moorings-agent` and repeat this command"
+        raise InstallRefused(f"{version_skew.doubt([name])}: {advice}") from error
+    if version_skew.has_old_agent(node):
+        raise InstallRefused(f"{version_skew.complaint([name])}: {version_skew.ADVICE}")
 
 
 def _has_started(data: Path) -> bool:

@@ -107,8 +107,14 @@ def install(role: str, command: Sequence[str]) -> Restart:
     return Restart(begin, datetime.now(UTC))
 
 
-def systemctl(*words: str) -> None:
-    """Run systemctl. Raises SystemdError, OSError."""
+def main_pid(role: str) -> int:
+    """Return the process of a role's service, or 0 if it has none. Raises SystemdError, OSError."""
+    return int(systemctl("show", "-p", "MainPID", "--value", installation.unit_file(role).name))
+
+
+def systemctl(*words: str) -> str:
+    """Run systemctl, and return its output. Raises SystemdError, OSError."""
     done = programs.run(["systemctl", *words], check=False, timeout=SYSTEMCTL_SECONDS)
     if done.returncode:
         raise SystemdError(f"systemctl {' '.join(words)} failed: {done.stderr.strip()}")
+    return done.stdout

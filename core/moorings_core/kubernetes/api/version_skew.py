@@ -21,6 +21,8 @@ from . import identity_lease
 OLDEST_RUNNING = "0.5.0"
 """The oldest release whose processes may run beside this one"""
 ADVICE = f"upgrade the cluster to {OLDEST_RUNNING} first, or power its machines off and start them with this release"
+ANSWER_SECONDS = 20.0
+"""How long a command that may be repairing the API waits for it to name the releases"""
 AGENT_MARK = "+moorings"
 """In the kubeletVersion of a Node with moorings' agent; the agent's version follows"""
 
@@ -81,6 +83,11 @@ def old_processes(leases: Iterable[Object], nodes: Iterable[Object]) -> list[str
 def complaint(names: Collection[str]) -> str:
     """Return the sentence that says where a release runs that is too old."""
     return f"a release older than {OLDEST_RUNNING} runs on {some(names)}"
+
+
+def doubt(names: Collection[str]) -> str:
+    """Return the sentence that says where a release runs that may be too old."""
+    return f"other code than this runs on {some(names)}, and the API does not say whether it is at least {OLDEST_RUNNING}"
 
 
 async def refusal(client: Client) -> str:

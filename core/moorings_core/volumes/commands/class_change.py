@@ -13,6 +13,7 @@ from moorings_core.base.terminal.plan_review import Preview, Review
 from moorings_core.base.terminal.plans import Method, Plan, PlanStep, counted
 from moorings_core.base.terminal.progress import say
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, STATEFUL_SETS, STORAGE_CLASSES
+from moorings_core.kubernetes.api import version_skew
 from moorings_core.kubernetes.controllers.framework import View
 from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
@@ -36,6 +37,7 @@ async def change_class(
     client: Client, old: str, spec: Object, where: Preview, review: Review, *, waivers: Collection[Waiver], grows: bool, wait: bool
 ) -> None:
     """Show the plan, and move every bound claim of the class `old`. spec: what all moves have. Raises MooringsError."""
+    await version_skew.require_supported(client)
     view = await read_view(client)
     new = spec["storageClassName"]
     claims = _claims_of(view, old)

@@ -11,6 +11,7 @@ from moorings_core.base.terminal.plan_review import TEXT_PREVIEW, Preview
 from moorings_core.base.terminal.plans import Method, Plan, PlanStep
 from moorings_core.base.terminal.progress import say
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, VOLUME_MOVES
+from moorings_core.kubernetes.api import version_skew
 from moorings_core.kubernetes.controllers.framework import View
 from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
@@ -52,6 +53,7 @@ async def move(
     waivers: Collection[Waiver] = (),
 ) -> None:
     """Move one claim. A return to a former volume first ends a move that only waits for the pods to be Ready."""
+    await version_skew.require_supported(client)
     view = await read_view(client, claim.namespace)
     unfinished = moves.unfinished(view, claim)
     if running := [other for other in unfinished if not (spec.get("volumeName") and phase_of(other) == RESUMING)]:

@@ -6,7 +6,6 @@ from collections.abc import Sequence
 
 from moorings_core.client import resources
 from moorings_core.client.paging import pages_of
-from moorings_core.kubernetes.api import version_skew
 from moorings_core.kubernetes.controllers.framework import Cache, View
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Forbidden, MooringsError, NotFound
@@ -25,8 +24,7 @@ class NoMoves(MooringsError):
 
 
 async def read_view(client: Client, namespace: str = "") -> View:
-    """Return claims, workloads and moves of a namespace or all, and all volumes, classes and nodes. Raises ApiError, NoMoves, TooOld."""
-    await version_skew.require_supported(client)
+    """Return claims, workloads and moves of a namespace or all, and all volumes, classes and nodes. Raises ApiError, NoMoves."""
     controller = VolumeMoveController()
     watches = [*controller.watches(), *filter(None, [controller.adopt(resources.VOLUME_MOVES)])]
     caches = {watch.resource: Cache(watch.resource, time.monotonic) for watch in watches}
