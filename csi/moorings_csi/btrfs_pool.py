@@ -14,12 +14,13 @@ from uuid import uuid4
 
 from moorings_core.base.atomic_files import sync_directory
 from moorings_core.kernel import btrfs
+from moorings_csi.pool import Pool, space_of
 
 from .consistent_copies import consistent_copies
 from .consistent_copies import remove as remove_copies
 from .errors import StorageError
 from .failpoints import failpoint
-from .image_pool import MIN_SIZE, space_of
+from .image_pool import MIN_SIZE
 from .loop_files import LoopFiles
 from .pool import COMPRESSION, Features, Space, Usage
 from .records import Record, SnapshotRecord, VolumeRecord
@@ -34,7 +35,7 @@ class _Copies(threading.local):
         self.of_volume: dict[str, Path] = {}
 
 
-class BtrfsPool:
+class BtrfsPool(Pool):
     """Subvolumes of one directory."""
 
     def __init__(self, root: Path) -> None:
@@ -127,9 +128,6 @@ class BtrfsPool:
             btrfs.commit(self._subvolumes)
             self._sweep(set(self._gone))
 
-    def thaw(self, volumes: Sequence[VolumeRecord]) -> None:
-        """Nothing is ever frozen."""
-
     def resize(self, record: VolumeRecord, size: int) -> None:
         """Raise the limit; the pods see it at once."""
         if record.block:
@@ -166,7 +164,7 @@ class BtrfsPool:
 
     def stored(self) -> Sequence[str]:
         """Return the names of subvolumes and files."""
-        return [*self._files.names(), *(name for name in os.listdir(self._subvolumes) if not name.startswith("."))]
+        return [*self._files.stored(), *(name for name in os.listdir(self._subvolumes) if not name.startswith("."))]
 
     def remove_temporary_files(self) -> None:
         """Remove temporary files and subvolumes, and the qgroups of deleted subvolumes."""
@@ -184,9 +182,6 @@ class BtrfsPool:
             if (directory / data).exists():
                 (directory / data).rename(self._lost / data)
         sync_directory(self._lost)
-
-    def close(self) -> None:
-        """Nothing is held."""
 
     def groups(self) -> set[int]:
         """Return the qgroups of subvolumes that are gone but not yet forgotten by the kernel."""

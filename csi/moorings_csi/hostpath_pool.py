@@ -10,15 +10,16 @@ from moorings_core.base import programs
 from moorings_core.base.atomic_files import sync_directory
 from moorings_core.kernel import filesystems
 from moorings_core.kernel.parent_death_signal import tied
+from moorings_csi.pool import Pool, space_of
 
 from .errors import StorageError
 from .failpoints import failpoint
-from .image_pool import MIN_SIZE, space_of, usage_of
-from .pool import Features, Space, Usage
+from .image_pool import MIN_SIZE
+from .pool import Features, Space
 from .records import Record, SnapshotRecord, VolumeRecord, is_data_name
 
 
-class HostPathPool:
+class HostPathPool(Pool):
     """Directories of one directory; snapshots are copies."""
 
     def __init__(self, root: Path) -> None:
@@ -63,14 +64,8 @@ class HostPathPool:
         failpoint("snapshot.quiet")
         yield
 
-    def thaw(self, volumes: Sequence[VolumeRecord]) -> None:
-        """Nothing is ever frozen."""
-
     def resize(self, record: VolumeRecord, size: int) -> None:
         """Nothing enforces the size."""
-
-    def modify(self, record: VolumeRecord) -> None:
-        """There are no parameters."""
 
     def attach(self, record: VolumeRecord) -> Path:
         """Return the directory."""
@@ -79,10 +74,6 @@ class HostPathPool:
     def detach(self, record: VolumeRecord) -> bool:
         """A directory has no device."""
         return True
-
-    def usage(self, record: VolumeRecord, path: Path) -> Usage:
-        """Return the room of the file system below, which is what a writer will meet."""
-        return usage_of(path)
 
     def space(self) -> Space:
         """Return the room of the file system below."""
@@ -102,9 +93,6 @@ class HostPathPool:
         """Move a directory to lost+found."""
         self._lost.mkdir(exist_ok=True, mode=0o700)
         (self._directory / data).rename(self._lost / data)
-
-    def close(self) -> None:
-        """Nothing is held."""
 
     def _fill(self, record: Record, source: Record | None) -> None:
         path = self._path(record)

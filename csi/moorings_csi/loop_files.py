@@ -65,7 +65,7 @@ class LoopFiles:
         with temporary_file(self.directory, "probe") as one, temporary_file(self.directory, "probe") as other:
             return filesystems.shares_blocks(one, other)
 
-    def names(self) -> list[str]:
+    def stored(self) -> list[str]:
         """Return the names of all files that are not hidden."""
         return [name for name in os.listdir(self.directory) if not name.startswith(".")]
 

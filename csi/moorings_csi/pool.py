@@ -4,7 +4,8 @@ A pool holds data and knows nothing of requests, names or journals: `volumes` de
 Every method can be called again after a crash in the middle of it.
 """
 
-from abc import ABC, abstractmethod
+import os
+from abc import abstractmethod
 from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
@@ -80,7 +81,7 @@ class Usage:
 
 
 class Pool(Protocol):
-    """Volumes of one kind in one place."""
+    """Volumes of one kind in one place. A pool derives from this class, and has to implement the methods without a default."""
 
     def probe(self) -> Features:
         """Try what the pool needs. Raises StorageError naming the missing feature."""
@@ -102,6 +103,7 @@ class Pool(Protocol):
 
     def thaw(self, volumes: Sequence[VolumeRecord]) -> None:
         """Thaw file systems that a driver left frozen when it died within `quiet`."""
+        return
 
     def freeze(self, volumes: Sequence[VolumeRecord]) -> AbstractContextManager[None]:
         """Freeze the volumes for the body, so that snapshots taken in it are consistent with each other."""
@@ -111,6 +113,7 @@ class Pool(Protocol):
 
     def modify(self, record: VolumeRecord) -> None:
         """Make the record's parameters true for a volume that is attached."""
+        return
 
     def attach(self, record: VolumeRecord) -> Path:
         """Return the volume's block device or its directory, making the device where there is none, of the present size."""
@@ -120,6 +123,7 @@ class Pool(Protocol):
 
     def usage(self, record: VolumeRecord, path: Path) -> Usage:
         """Return what a volume that is mounted at path holds."""
+        return usage_of(path)
 
     def space(self) -> Space:
         """Return total and free space of the pool's file system."""
@@ -135,9 +139,10 @@ class Pool(Protocol):
 
     def close(self) -> None:
         """Let another process open the pool."""
+        return
 
 
-class VolumeManager(ABC):
+class VolumeManager(Pool):
     """A pool that is not a file system, and allocates space itself in several locations: `create` and `resize` raise PoolFull.
 
     Its data is on other disks than its journal, and can outlive it.
@@ -170,3 +175,21 @@ class VolumeManager(ABC):
     @abstractmethod
     def rediscover(self, parameters: Mapping[str, str], journal: Journal[VolumeRecord]) -> Mapping[str, Mapping[str, str]]:
         """Enter the volumes in a class' location that the journal lacks. Return the claims of all volumes that exist, by id."""
+
+
+def space_of(directory: Path) -> Space:
+    """Return the room of a directory's file system."""
+    found = os.statvfs(directory)
+    return Space(found.f_blocks * found.f_frsize, found.f_bavail * found.f_frsize)
+
+
+def usage_of(path: Path) -> Usage:
+    """Return what the file system at a path says of itself."""
+    return usage_from(os.statvfs(path))
+
+
+def usage_from(found: os.statvfs_result) -> Usage:
+    """Return the usage in a file system's statistics."""
+    unit = found.f_frsize
+    used = (found.f_blocks - found.f_bfree) * unit
+    return Usage(found.f_blocks * unit, used, found.f_bavail * unit, found.f_files, found.f_files - found.f_ffree)

@@ -13,10 +13,10 @@ from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.base.threads import in_thread
 from moorings_core.kernel import mounts, remote_mounts
 from moorings_core.kernel.remote_mounts import ClientEnded, RemoteMountError
+from moorings_csi.pool import usage_from
 
 from . import capabilities, health, target_path
 from .errors import FailedPrecondition, NameTaken, NoSuchVolume, Unavailable
-from .image_pool import usage_from
 from .messages import require
 from .pool import Features
 from .volume_locks import VolumeLocks

@@ -20,10 +20,9 @@ from moorings_core.ports.errors import ApiError
 from moorings_csi import capabilities, health, luks, target_path
 from moorings_csi.errors import FailedPrecondition, NoSuchVolume, Unavailable
 from moorings_csi.failpoints import failpoint
-from moorings_csi.image_pool import usage_of
 from moorings_csi.messages import require
 from moorings_csi.mkfs import available_types
-from moorings_csi.pool import Features
+from moorings_csi.pool import Features, usage_of
 
 from . import devices, disk_filesystem, noise, volume_request
 from .controller import ATTACHED

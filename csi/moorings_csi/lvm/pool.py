@@ -17,10 +17,10 @@ from moorings_core.kernel import device_mapper, filesystems
 from moorings_csi import mkfs, room
 from moorings_csi.errors import StorageError
 from moorings_csi.failpoints import failpoint
-from moorings_csi.image_pool import MIN_SIZE, growing_types, usage_of
+from moorings_csi.image_pool import MIN_SIZE, growing_types
 from moorings_csi.journal import Journal
 from moorings_csi.ledger import Role
-from moorings_csi.pool import Features, Space, Usage, VolumeManager
+from moorings_csi.pool import Features, Space, VolumeManager
 from moorings_csi.records import Record, SnapshotRecord, VolumeRecord
 
 from . import copying, descriptions, freezing, logical_volumes, parameters, requirements
@@ -175,9 +175,6 @@ class LvmPool(VolumeManager):
                 self._locations.admit_thin(record.location, missing)
                 logical_volumes.extend_thin(group, record, size)
 
-    def modify(self, record: VolumeRecord) -> None:
-        """There are no mutable parameters."""
-
     def attach(self, record: VolumeRecord) -> Path:
         """Return the logical volume's device."""
         self._monitor.watch(record.location)
@@ -186,10 +183,6 @@ class LvmPool(VolumeManager):
     def detach(self, record: VolumeRecord) -> bool:
         """Return whether nothing has the device open."""
         return device_mapper.is_released(self._locations.group(record.location).mapping(name_of(record)))
-
-    def usage(self, record: VolumeRecord, path: Path) -> Usage:
-        """Return what the volume's own file system says."""
-        return usage_of(path)
 
     def space(self) -> Space:
         """Return nothing: the space is that of each location."""
