@@ -96,10 +96,6 @@ class AwsProvider(Provider):
             raise InvalidConfiguration("the cluster's pod ranges are not known, so its routes can't be identified")
         return node_routes(nodes, facts_in(view), self.cluster_name, self.mode)
 
-    def routes_of(self, node: Object, view: ClusterView) -> Sequence[Resource]:
-        """Return the routes of one node."""
-        return self.routes([node], view)
-
     def ingress(self, service: Object, observed: Sequence[Observed]) -> Sequence[Object]:
         """Return the load balancer's name: its addresses change. It can be looked up some minutes after it was made."""
         found = sorted((each for each in observed if each.type == "load-balancer"), key=lambda each: each.created or time.time())

@@ -9,7 +9,6 @@ from collections.abc import Mapping
 SECTOR = 2048
 # Numbers of sectors. Before them is room for the system, which stays empty
 DESCRIPTOR = 16
-TERMINATOR = 17
 PATHS = 18
 PATHS_BIG_ENDIAN = 19
 ROOT = 20

@@ -1,6 +1,5 @@
 """The health check of a swap. Its baseline is in the swap's status, so that another server can continue with it."""
 
-import asyncio
 from collections.abc import Sequence
 
 from moorings_core.base.component_helpers.container_restarts import MAX_PROBE_SECONDS
@@ -38,8 +37,7 @@ async def await_probes(run: SwapRun) -> None:
     seconds = run.state.get(PROBE_SECONDS, 0)
     if seconds and run.section.port in TRAFFIC_PORTS and run.source != run.target:
         await run.extend(seconds + LEAST_SECONDS)
-        await run.waiting_for(f"the pods' probes, which take {seconds:g} s to show a fault")
-        await asyncio.sleep(seconds)
+        await run.pause_for(f"the pods' probes, which take {seconds:g} s to show a fault", seconds)
 
 
 async def confirm_health(run: SwapRun, change: str, seconds: float | None = None, *, restarts_pods: bool = False) -> None:

@@ -76,6 +76,11 @@ class SwapRun:
         """Say what the step waits for; a time-out names it."""
         await self._record.write({"waitingFor": subject})
 
+    async def pause_for(self, subject: str, seconds: float = 0.2) -> None:
+        """Say what the step waits for, and return when it is time to look again."""
+        await self.waiting_for(subject)
+        await asyncio.sleep(seconds)
+
     async def extend(self, seconds: float | None = None) -> None:
         """Move the deadline to at least so long from now, by default the swap's time-out. For steps that have seen progress."""
         seconds = self.timeout if seconds is None else seconds

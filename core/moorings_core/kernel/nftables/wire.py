@@ -16,7 +16,6 @@ from moorings_core.ports.errors import MooringsError
 SUBSYSTEM = 10 << 8
 BATCH_BEGIN = 0x10
 BATCH_END = 0x11
-NEWTABLE = 0
 GETTABLE = 1
 DELTABLE = 2
 NEWCHAIN = 3

@@ -1,6 +1,5 @@
 """The steps of a cloud swap: both clouds run, and no Service loses its old address before all have a working new one."""
 
-import asyncio
 import json
 from collections.abc import Mapping
 from dataclasses import replace
@@ -30,8 +29,6 @@ from .departure import serves_by_another
 from .marks import mark_addresses, unmark
 from .reach_reports import ADDRESSES
 from .resources import await_resources, compare_outlooks
-
-POLL_SECONDS = 0.25
 
 
 class CloudSteps(ServerSteps):
@@ -92,8 +89,7 @@ class CloudSteps(ServerSteps):
             unserved = [str(key_of(service)) for service in services if not serves_by_another(service, source)]
             if not unserved:
                 return
-            await run.waiting_for(f"{run.target.backend} to serve {some(unserved)} (`kubectl describe service` says why it does not)")
-            await asyncio.sleep(POLL_SECONDS)
+            await run.pause_for(f"{run.target.backend} to serve {some(unserved)} (`kubectl describe service` says why it does not)")
 
     async def retire(self, run: SwapRun) -> None:
         """Wait until nothing is left in the source."""
@@ -133,8 +129,7 @@ class CloudSteps(ServerSteps):
     async def _until_alone(self, run: SwapRun) -> None:
         await run.extend(run.timeout + (await self._choice()).drain)
         while leaving := (await self._choice()).leaving:
-            await run.waiting_for(f"the removal of the load balancers of {some([cloud.backend for cloud in leaving])}")
-            await asyncio.sleep(POLL_SECONDS)
+            await run.pause_for(f"the removal of the load balancers of {some([cloud.backend for cloud in leaving])}")
 
     async def _choice(self) -> CloudChoice:
         return read_choice(await self._client.get(CONFIG_MAPS, NAME, NAMESPACE))

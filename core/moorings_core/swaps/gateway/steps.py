@@ -21,7 +21,6 @@ from moorings_core.swaps.directives import Stage
 from moorings_core.swaps.run import SwapRun
 from moorings_core.swaps.steps import Steps
 
-POLL_SECONDS = 0.25
 DRAIN_SECONDS = 3.0
 """For service proxies and load balancers to follow the EndpointSlices; nodes see that only while there is traffic"""
 REVERT_SECONDS = 30.0
@@ -97,16 +96,14 @@ async def _controller(run: SwapRun, choice: Choice) -> SwappableController | Non
 async def _in_effect(run: SwapRun, choice: Choice) -> None:
     controller = await _controller(run, choice)
     while controller and (subject := await controller.awaited(list(run.nodes.items.values()))):
-        await run.waiting_for(subject)
-        await asyncio.sleep(POLL_SECONDS)
+        await run.pause_for(subject)
 
 
 async def _drain(run: SwapRun) -> None:
     if "none" not in (run.source.backend, run.target.backend) and moves_listeners(run.source.parameters, run.target.parameters):
         seconds = run.options.get("drainSeconds", DRAIN_SECONDS)
         await run.extend(seconds + run.timeout)
-        await run.waiting_for("load balancers to leave the ports that close")
-        await asyncio.sleep(seconds)
+        await run.pause_for("load balancers to leave the ports that close", seconds)
 
 
 async def try_address(run: SwapRun) -> None:
@@ -122,8 +119,7 @@ async def try_address(run: SwapRun) -> None:
         with suppress(AlreadyExists):
             await run.client.create(SERVICES, {"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec})
         while not _has(await _service(run, _name(run)), address):
-            await run.waiting_for(f"the cloud to give the address {address} (see `kubectl events -n {NAMESPACE}`)")
-            await asyncio.sleep(POLL_SECONDS)
+            await run.pause_for(f"the cloud to give the address {address} (see `kubectl events -n {NAMESPACE}`)")
         await run.remember(addressTried=True)
     await end_trial(run)
 
@@ -133,8 +129,7 @@ async def end_trial(run: SwapRun) -> None:
     while await _service(run, _name(run)):
         with suppress(NotFound):
             await run.client.delete(SERVICES, _name(run), NAMESPACE)
-        await run.waiting_for(f"the cloud to release the Service {NAMESPACE}/{_name(run)}")
-        await asyncio.sleep(POLL_SECONDS)
+        await run.pause_for(f"the cloud to release the Service {NAMESPACE}/{_name(run)}")
 
 
 def _name(run: SwapRun) -> str:

@@ -1,6 +1,5 @@
 """The steps of a swap to or from a foreign CNI plugin: node by node, each drained, rewired and probed before it takes pods again."""
 
-import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
@@ -22,7 +21,7 @@ from moorings_core.swaps.steps import Steps
 from . import handover_drain
 from .handover import ALL_NODES, MISSING, UP_TO
 from .last_replicas import SINCE, await_replacements
-from .pod_probes import POLL_SECONDS, NodeDeleted, on_each, probe, remove_probes
+from .pod_probes import NodeDeleted, on_each, probe, remove_probes
 from .service_probes import probe_dns, probe_services
 
 T = TypeVar("T")
@@ -60,8 +59,7 @@ class HandoverSteps(Steps):
         if missing := _missing_plugins(run):
             await run.note("install the other CNI plugin now; no node uses it before it is drained")
         while missing:
-            await run.waiting_for(f"the other CNI plugin on {missing}")
-            await asyncio.sleep(POLL_SECONDS)
+            await run.pause_for(f"the other CNI plugin on {missing}")
             missing = _missing_plugins(run)
 
     async def switch(self, run: SwapRun) -> None:
@@ -115,8 +113,7 @@ class HandoverSteps(Steps):
         while name not in await self.on_nodes(run, Stage.PREPARE, {UP_TO: name}):
             if not run.nodes.get(name):
                 raise SwapFailed(f"{name} was deleted")
-            await run.waiting_for(f"{name} to be Ready")
-            await asyncio.sleep(1)
+            await run.pause_for(f"{name} to be Ready", 1)
         partner = await _despite_deleted_nodes(partial(_probe_moved_node, run, name))
         probes_services = partner == name and Waiver.SKIP_PROBES not in run.waivers
         if probes_services:

@@ -3,7 +3,6 @@
 The rollback waits and does not fail: without a directive, the nodes would follow the cluster file and restart all their pods at once.
 """
 
-import asyncio
 import time
 from collections.abc import Sequence
 
@@ -37,8 +36,7 @@ async def await_replacements(run: SwapRun, node: str) -> None:
         if not last:
             return
         await run.extend(CLEANUP_SECONDS)
-        await run.waiting_for(f"another Ready replica beside {some(last)} on {node}: repair the others, or delete these pods")
-        await asyncio.sleep(POLL_SECONDS)
+        await run.pause_for(f"another Ready replica beside {some(last)} on {node}: repair the others, or delete these pods", POLL_SECONDS)
 
 
 def _last_ready(pods: Sequence[Object], late: Sequence[Object], node: str) -> list[str]:

@@ -114,8 +114,7 @@ async def remove_probes(run: SwapRun) -> None:
                 await run.client.delete(PODS, name_of(pod), NAMESPACE, uid=uid_of(pod))
         if not any(is_ready(run.nodes.get(pod["spec"]["nodeName"]) or {}) for pod in pods):
             return
-        await run.waiting_for("the probe pods to end")
-        await asyncio.sleep(POLL_SECONDS)
+        await run.pause_for("the probe pods to end")
 
 
 async def start_server(run: SwapRun, node: str, network: str, labels: Mapping[str, str] | None = None) -> list[str]:

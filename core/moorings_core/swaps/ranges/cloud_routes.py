@@ -1,7 +1,5 @@
 """Waits for a cloud that routes the nodes' pod ranges."""
 
-import asyncio
-
 from moorings_core.config.backend_calls import await_backend
 from moorings_core.config.cloud_choice import read_choice
 from moorings_core.config.cluster_map import FILE
@@ -25,5 +23,4 @@ async def await_cloud_routes(run: SwapRun) -> None:
     cloud = read_choice(config_map).in_use or config.cloud
     component: object = await component_of(ServerContext(run.client, config), cloud)
     while isinstance(component, PlansResources) and ROUTES in (await await_backend(cloud.backend, component.outlook())).pending:
-        await run.waiting_for(f"{cloud.backend} to update the routes to pods (see `moorings cloud plan`)")
-        await asyncio.sleep(POLL_SECONDS)
+        await run.pause_for(f"{cloud.backend} to update the routes to pods (see `moorings cloud plan`)", POLL_SECONDS)

@@ -1,6 +1,5 @@
 """Changes the ranges of Nodes. A node's routes stay while its assigned and standby ranges change places, in one write."""
 
-import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
 
@@ -15,8 +14,6 @@ from moorings_core.swaps.run import SwapRun
 
 from .change import needs_other_ranges
 
-POLL_SECONDS = 0.2
-
 
 async def read_nodes(run: SwapRun) -> Sequence[Object]:
     """Return the real Nodes. The run's cache may lack the swap's last writes."""
@@ -26,8 +23,7 @@ async def read_nodes(run: SwapRun) -> Sequence[Object]:
 async def await_offers(run: SwapRun, ranges: ClusterRanges) -> None:
     """Wait until node IPAM has given the nodes their offered ranges."""
     while lacking := [name_of(node) for node in await read_nodes(run) if ranges.lacking_versions(node) and not is_deleting(node)]:
-        await run.waiting_for(f"a free range in {', '.join(ranges.offered)} for {some(lacking)}")
-        await asyncio.sleep(POLL_SECONDS)
+        await run.pause_for(f"a free range in {', '.join(ranges.offered)} for {some(lacking)}")
 
 
 async def assign(run: SwapRun, wanted: Sequence[str]) -> None:

@@ -4,7 +4,6 @@ All nodes first treat the ranges of both sides as pods'. Each node then gets a s
 pods get addresses from it, and the former range stands by until it is empty.
 """
 
-import asyncio
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -144,8 +143,7 @@ class RangeSteps(NetworkSteps):
             elif not (occupied := await _occupied_nodes(run, reports, wanted)):
                 return
             else:
-                await run.waiting_for(f"the last pods with former addresses on {some(occupied)}")
-                await asyncio.sleep(POLL_SECONDS)
+                await run.pause_for(f"the last pods with former addresses on {some(occupied)}", POLL_SECONDS)
 
     async def _finish(self, run: SwapRun, stage: Stage, wanted: ClusterRanges) -> None:
         """A range that is only added gives nodes their ranges from now on: until here, a rollback had no node to move."""

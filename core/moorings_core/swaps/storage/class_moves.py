@@ -1,6 +1,5 @@
 """The VolumeMoves of a swap, towards the new class or back to the old one. Each volume gets one try in each direction."""
 
-import asyncio
 import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 
@@ -23,7 +22,6 @@ from moorings_core.volumes.volume_moves import COPYING, FAILED, GROUP, PENDING, 
 from .class_objects import delete_exactly
 from .drift import BoundClaim, annotate_volume
 
-POLL_SECONDS = 0.1
 STALL_SECONDS = 3600.0
 """The least time without progress of any move after which a swap gives up its place in the queue"""
 MAX_ROUNDS = 4
@@ -137,8 +135,7 @@ class ClassMoves:
                     since = time.monotonic()
                 elif time.monotonic() - since > max(self._run.timeout, STALL_SECONDS):
                     break
-                await self._run.waiting_for(_awaited(left))
-                await asyncio.sleep(POLL_SECONDS)
+                await self._run.pause_for(_awaited(left))
             return left
 
 

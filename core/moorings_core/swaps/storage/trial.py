@@ -211,8 +211,7 @@ async def _provision(run: SwapRun, wanted: Object) -> None:
         is_given_back = not annotation_of(claim, SELECTED_NODE)
         if events and (is_given_back or INVALID_REQUEST.search(events[-1]["message"])):
             raise SwapFailed(f"{run.target.backend} has refused {subject}: {events[-1]['message']}")
-        await run.waiting_for(f"{subject}: {events[-1]['message']}" if events else subject)
-        await asyncio.sleep(POLL_SECONDS)
+        await run.pause_for(f"{subject}: {events[-1]['message']}" if events else subject)
     raise SwapFailed(f"something has deleted or replaced the trial claim {key_of(wanted)}")
 
 
