@@ -12,7 +12,7 @@ from typing import Concatenate, Literal, ParamSpec, Protocol, TextIO, TypeVar
 
 from moorings_core.base import file_lock, release
 
-from .errors import PoolFull, StorageError
+from .errors import NoSuchVolume, PoolFull, StorageError
 from .journal import Journal
 from .pool import Pool, VolumeManager
 from .records import FormatRecord, GroupRecord, SnapshotRecord, VolumeClaim, VolumeRecord
@@ -62,6 +62,13 @@ class Ledger:
         for lock in self._held:
             lock.close()
         self.pool.close()
+
+    def ready_volume(self, volume_id: str) -> VolumeRecord:
+        """Return a volume. Raises NoSuchVolume."""
+        record = self.volumes.get(volume_id)
+        if record is None or record.state != "ready":
+            raise NoSuchVolume(f"no volume {volume_id!r}")
+        return record
 
     def available(self) -> int:
         """Return the bytes that can still be promised.

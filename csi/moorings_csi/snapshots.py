@@ -8,7 +8,7 @@ from uuid import uuid4
 
 from moorings_core.base.log import get_logger
 
-from .errors import InvalidRequest, NameTaken, NoSuchSnapshot, NoSuchVolume, StorageError
+from .errors import InvalidRequest, NameTaken, NoSuchSnapshot, StorageError
 from .failpoints import failpoint
 from .ledger import Ledger, exclusive, id_of
 from .records import GroupRecord, SnapshotRecord, VolumeRecord
@@ -51,7 +51,7 @@ class Snapshots:
             return known
         if known is not None:
             self._remove(known)
-        (made,) = self._take([(name, self._volume(volume_id))], "")
+        (made,) = self._take([(name, self._ledger.ready_volume(volume_id))], "")
         return made
 
     @exclusive
@@ -86,7 +86,7 @@ class Snapshots:
             return known
         if known is not None:
             self._remove_group(known)
-        volumes = [self._volume(v) for v in dict.fromkeys(volume_ids)]
+        volumes = [self._ledger.ready_volume(v) for v in dict.fromkeys(volume_ids)]
         named = [(f"{name}/{v.id}", v) for v in volumes]
         members = [id_of("snap", n) for n, _ in named]
         group = self._ledger.groups.put(GroupRecord(group_id, name, list(volume_ids), members))
@@ -163,12 +163,6 @@ class Snapshots:
             encryption=volume.encryption,
             location=volume.location,
         )
-
-    def _volume(self, volume_id: str) -> VolumeRecord:
-        record = self._ledger.volumes.get(volume_id)
-        if record is None or record.state != "ready":
-            raise NoSuchVolume(f"no volume {volume_id!r}")
-        return record
 
     def _delete(self, record: SnapshotRecord) -> None:
         self._ledger.snapshots.put_unless_full(replace(record, state="deleting"))

@@ -15,7 +15,6 @@ from .errors import (
     InvalidRequest,
     NameTaken,
     NoSuchSnapshot,
-    NoSuchVolume,
     PoolFull,
     SizeOutOfRange,
     StorageError,
@@ -121,10 +120,7 @@ class Volumes:
 
     def get(self, volume_id: str) -> VolumeRecord:
         """Return a volume. Raises NoSuchVolume."""
-        record = self._ledger.volumes.get(volume_id)
-        if record is None or record.state != "ready":
-            raise NoSuchVolume(f"no volume {volume_id!r}")
-        return record
+        return self._ledger.ready_volume(volume_id)
 
     def list(self) -> Sequence[VolumeRecord]:
         """Return the volumes that are ready, by id."""

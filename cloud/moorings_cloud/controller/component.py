@@ -15,6 +15,7 @@ from moorings_cloud.engine.provider import Provider
 from moorings_cloud.engine.stacks import Stacks
 from moorings_core.base.backoff import Backoff
 from moorings_core.base.log import get_logger
+from moorings_core.base.tasks import in_background
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import NAMESPACES, NODES, SERVICES
@@ -140,11 +141,8 @@ class CloudController:
     @asynccontextmanager
     async def _telling(self) -> AsyncIterator[EventRecorder]:
         events = EventRecorder(self._client, "service-controller")
-        recording = asyncio.create_task(events.run())
-        try:
+        async with in_background(events.run()):
             yield events
-        finally:
-            recording.cancel()
 
     async def _tell(self, events: EventRecorder, classes: Collection[str], error: Exception) -> None:
         try:

@@ -7,9 +7,10 @@ from itertools import islice
 from typing import NamedTuple
 
 from moorings_cloud.engine.provider import Provider
+from moorings_core.base.component_helpers.node_addresses import internal_ips
 from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.ports.cloud import UNINITIALIZED
-from moorings_core.ports.objects import Object, name_of, status_of
+from moorings_core.ports.objects import Object, name_of
 
 from .context import Cloud
 from .node_plan import Machines, fate, has_taint
@@ -78,8 +79,7 @@ class MachineLookup:
 
 
 def _internal_ipv4(node: Object) -> list[str]:
-    addresses = status_of(node).get("addresses") or ()
-    return [entry["address"] for entry in addresses if entry["type"] == "InternalIP" and ":" not in entry["address"]]
+    return [address for address in internal_ips(node) if ":" not in address]
 
 
 def _identity(node: Object) -> tuple[str, str]:

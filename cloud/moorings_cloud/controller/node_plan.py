@@ -10,6 +10,7 @@ from ipaddress import ip_address
 from typing import Literal
 
 from moorings_cloud.engine.provider import Instance
+from moorings_core.base.component_helpers.node_addresses import internal_ips
 from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.ports import timestamps
 from moorings_core.ports.cloud import PROVIDED_IP, UNINITIALIZED
@@ -64,7 +65,7 @@ class Machines:
         if nat_address(node):  # its name and private address may be those of a machine, with which it would be deleted
             return None
         named = self._by_name.get(name_of(node), [])
-        own = {each["address"] for each in status_of(node).get("addresses") or () if each["type"] == "InternalIP"}
+        own = set(internal_ips(node))
         if not named and has_taint(node, UNINITIALIZED):
             owners = {owner for address in own for owner in self._by_address.get(address, ())}
             return self._by_id[owners.pop()] if len(owners) == 1 else None

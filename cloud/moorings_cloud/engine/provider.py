@@ -28,9 +28,12 @@ class ResourceType(ABC):
     def list(self) -> Sequence[Observed]:
         """Return all that have the owner tag of this cluster, from as many pages as there are."""
 
-    @abstractmethod
     def find(self, name: str) -> Observed | None:
-        """Return a resource by its name, whoever owns it: `Observed.owned` says whether this cluster does."""
+        """Return a resource by its name, whoever owns it: `Observed.owned` says whether this cluster does.
+
+        The default searches `list`, which suits a type whose names can't collide with those of other owners.
+        """
+        return next((each for each in self.list() if each.name == name), None)
 
     @abstractmethod
     def create(self, resource: Resource, token: str) -> Observed:

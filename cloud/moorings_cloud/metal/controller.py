@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
 from moorings_core.base import problems
+from moorings_core.base.component_helpers.node_addresses import valid_internal_ips
 from moorings_core.base.log import get_logger
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
@@ -17,7 +18,7 @@ from moorings_core.ports.simulation import REAL_NODES
 
 from .allocate import ORIGINS, age, balancer_of, change_of, is_ours, wants_address
 from .allocator import Allocator
-from .eligibility import addresses_of, slim
+from .eligibility import slim
 from .lease_cleaner import LeaseCleaner, lease_name
 from .metallb.objects import MetalLbObjects
 from .metallb.reports import MetalLbReports
@@ -46,7 +47,7 @@ class MetalController:
         self._client, self._fixed, self._reserved = client, pools, reserved_ranges(config or ClusterConfig())
         self._services, self._namespaces, self._objects = (Informer(client, each) for each in (SERVICES, NAMESPACES, POOLS))
         self._nodes = Informer(client, NODES, labels=REAL_NODES, transform=slim)
-        self._nodes.add_index("address", addresses_of)
+        self._nodes.add_index("address", valid_internal_ips)
         self._allocator = Allocator(pools, self._labels_of, self._node_at)
         self._events = EventRecorder(client, SOURCE)
         self._statuses = PoolStatusWriter(client, self._objects, self._allocator.use_of)
@@ -127,7 +128,7 @@ class MetalController:
         self._woken.set()
 
     def _node_changed(self, old: Object | None, new: Object | None) -> None:
-        addresses = set(addresses_of(old or {})) ^ set(addresses_of(new or {}))
+        addresses = set(valid_internal_ips(old or {})) ^ set(valid_internal_ips(new or {}))
         if any(map(self._allocator.pool_of, addresses)):
             self._reload_pools()
 

@@ -17,6 +17,7 @@ from moorings_core.base.component_helpers.egress_addresses import (
     requested,
     trimmed,
 )
+from moorings_core.base.component_helpers.node_addresses import valid_internal_ips
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
 from moorings_core.client.resources import LEASES, NAMESPACES
@@ -25,7 +26,7 @@ from moorings_core.ports.errors import AlreadyExists, Conflict
 from moorings_core.ports.network import EGRESS_HELD
 from moorings_core.ports.objects import Object, key_of, labels_of
 
-from .eligibility import addresses_of, is_usable
+from .eligibility import is_usable
 from .lease_cleaner import PREFIX
 from .lease_records import record
 from .links import ONLY_BY_SUBNET, Links
@@ -62,7 +63,7 @@ def parse_settings(parameters: Mapping[str, Any]) -> EgressSettings:
 def fixed_addresses(node: Object | None) -> set[str]:
     """Return the addresses on a node's interfaces. Its kernel answers for them, so they must not float."""
     held = ((node or {}).get("metadata", {}).get("annotations") or {}).get(EGRESS_HELD, "")
-    return {*addresses_of(node or {}), *parse(held).addresses}
+    return {*valid_internal_ips(node or {}), *parse(held).addresses}
 
 
 class EgressAddresses:

@@ -10,7 +10,6 @@ from collections.abc import Iterable, Iterator
 from typing import TypeVar
 
 from moorings_cloud.excluded_nodes import is_excluded
-from moorings_core.base.addresses import parse_address
 from moorings_core.ports import conditions
 from moorings_core.ports.network import EGRESS_HELD
 from moorings_core.ports.objects import Key, Object, key_of, labels_of, name_of, namespace_of, spec_of, status_of
@@ -40,13 +39,6 @@ def slim(node: Object) -> Object:
     own, status = {name: spec[name] for name in ("unschedulable", "taints") if name in spec}, status_of(node)
     ready = [{"type": "Ready", "status": each.get("status")} for each in status.get("conditions") or () if each.get("type") == "Ready"]
     return {"metadata": kept, "spec": own, "status": {"conditions": ready, "addresses": status.get("addresses") or []}}
-
-
-def addresses_of(node: Object) -> list[str]:
-    """Return a node's addresses in its own network."""
-    found = status_of(node).get("addresses") or ()
-    addresses = (parse_address(each.get("address") or "") for each in found if each.get("type") == "InternalIP")
-    return [str(address) for address in addresses if address]
 
 
 class Nodes:

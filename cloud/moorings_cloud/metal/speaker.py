@@ -8,6 +8,7 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from moorings_core.base.addresses import parse_address
+from moorings_core.base.component_helpers.node_addresses import valid_internal_ips
 from moorings_core.base.log import get_logger
 from moorings_core.base.polling import is_set_within
 from moorings_core.client.informer import Informer
@@ -23,7 +24,7 @@ from moorings_core.ports.simulation import REAL_NODES
 from .allocate import age, ingress, wants_address
 from .bgp import Announcement, BgpAnnouncer
 from .egress import EgressAddresses, EgressSettings
-from .eligibility import Nodes, addresses_of, slim
+from .eligibility import Nodes, slim
 from .layer2 import Layer2
 from .lease_cleaner import lease_name
 from .lease_records import LeaseRecords
@@ -243,7 +244,7 @@ class Speaker:
     def _neighbours(self) -> list[str]:
         """Return addresses of some other nodes."""
         others = (node for node in self._node_objects.items.values() if name_of(node) != self._node)
-        return [address for node in islice(others, NEIGHBOURS) for address in addresses_of(node)]
+        return [address for node in islice(others, NEIGHBOURS) for address in valid_internal_ips(node)]
 
     def _predecessor(self, address: str, node: str) -> list[str]:
         """Return the addresses of the node that had an address. A new agent has no heartbeats yet, and reads the Lease."""
@@ -251,7 +252,7 @@ class Speaker:
             return []
         if not node and (leader := self._leader(address)) is not None:
             node = self._leases.holder(leader)
-        return addresses_of(self._node_objects.get(node) or {}) if node != self._node else []
+        return valid_internal_ips(self._node_objects.get(node) or {}) if node != self._node else []
 
     def _took(self, address: str) -> None:
         if address in self._egress:

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 from moorings_core.base.component_helpers.node_removal import Placement, is_evictable, pinned_values
 from moorings_core.base.component_helpers.workload_health import owner_of
-from moorings_core.client.lookup import is_gone
+from moorings_core.client.lookup import delete_exactly, is_gone
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Conflict, Forbidden, MooringsError, NotFound, TooManyRequests
 from moorings_core.ports.losses import Loss, Waiver
@@ -167,8 +167,7 @@ async def read_placement(client: Client, names: Collection[str] = ()) -> Placeme
 
 async def _delete(client: Client, pods: Sequence[Object]) -> None:
     for pod in pods:
-        with suppress(NotFound, Conflict):
-            await client.delete(PODS, name_of(pod), key_of(pod).namespace, uid=uid_of(pod))
+        await delete_exactly(client, PODS, pod)
 
 
 async def evict(

@@ -23,7 +23,7 @@ from moorings_core.base.log import get_logger
 from moorings_core.base.time_slice import TimeSlice
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError, Expired, Gone, NotFound, ServiceUnavailable
-from moorings_core.ports.objects import AnyObject, Key, Object, Resource, key_of
+from moorings_core.ports.objects import AnyObject, Key, Object, Resource, key_of, resource_version_of
 
 if TYPE_CHECKING:
     import typing_extensions
@@ -231,7 +231,7 @@ class Informer(Generic[ObjectT]):
             yield
         for key, obj in fresh.items():
             known = self._items.get(key)
-            if known is None or _version(known) != _version(self._read(obj)):
+            if known is None or resource_version_of(known) != resource_version_of(self._read(obj)):
                 self._apply(key, obj)
             yield
 
@@ -258,7 +258,7 @@ class Informer(Generic[ObjectT]):
             opened = clock()
             events = self._client.watch(self.resource, self._namespace, since=self._version, labels=self._labels, fields=self._fields)
             async for event in events:
-                self._version, self.problem = _version(event.object), ""
+                self._version, self.problem = resource_version_of(event.object), ""
                 if event.type == "BOOKMARK":
                     continue
                 kept = None if event.type == "DELETED" else self._transformed(event.object)
@@ -322,7 +322,3 @@ def _unpack(kept: bytes) -> Object:
 
 def _as_it_is(obj: Any) -> Any:
     return obj
-
-
-def _version(obj: Object) -> str:
-    return str(obj["metadata"]["resourceVersion"])  # hot path

@@ -1,7 +1,9 @@
-"""Reads an object that may be missing, and creates one that is."""
+"""Reads, creates and deletes objects that may or may not exist."""
+
+from contextlib import suppress
 
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import AlreadyExists, NotFound
+from moorings_core.ports.errors import AlreadyExists, Conflict, NotFound
 from moorings_core.ports.objects import Object, Resource, name_of, namespace_of, uid_of
 
 
@@ -30,3 +32,9 @@ async def create_or_get(client: Client, resource: Resource, obj: Object) -> Obje
 async def get_or_create(client: Client, resource: Resource, obj: Object) -> Object:
     """Like `create_or_get`, but read first: a create needs more rights, and runs admission even if the object exists."""
     return await find(client, resource, name_of(obj), namespace_of(obj)) or await create_or_get(client, resource, obj)
+
+
+async def delete_exactly(client: Client, resource: Resource, obj: Object) -> None:
+    """Delete an object unless it is gone. A successor with the same name stays. Raises ApiError."""
+    with suppress(NotFound, Conflict):
+        await client.delete(resource, name_of(obj), namespace_of(obj), uid=uid_of(obj))

@@ -63,13 +63,9 @@ def _level(cursor: Cursor) -> int:
     return LEVELS.index(choice(*LEVELS)(cursor))
 
 
-def _empty_or_text(cursor: Cursor) -> str:
-    return any_text(cursor)
-
-
 _RESOURCES = record(
     GroupResources,
-    {"group": ("group", _empty_or_text), "resources": ("resources", list_of(text)), "resourceNames": ("names", list_of(text))},
+    {"group": ("group", any_text), "resources": ("resources", list_of(text)), "resourceNames": ("names", list_of(text))},
 )
 _STAGES: Parser[Any] = list_of(choice(*STAGES))
 _RULE = record(
@@ -80,7 +76,7 @@ _RULE = record(
         "userGroups": ("groups", list_of(text)),
         "verbs": ("verbs", list_of(text)),
         "resources": ("resources", list_of(_RESOURCES)),
-        "namespaces": ("namespaces", list_of(_empty_or_text)),
+        "namespaces": ("namespaces", list_of(any_text)),
         "nonResourceURLs": ("urls", list_of(text)),
         "omitStages": ("omit_stages", _STAGES),
         "omitManagedFields": ("omit_managed_fields", boolean),

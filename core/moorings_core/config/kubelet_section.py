@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection
 from dataclasses import replace
 from typing import TypeVar
 
-from moorings_core.base.values.quantity import to_int
+from moorings_core.config.yaml_reader import amount
 from moorings_core.ports.cluster import KubeletConfig, OvercommitConfig, ShutdownGroup
 
 from .yaml_reader import Cursor, Parser, boolean, duration, integer, interval, list_of, record, schema_of, suggest, text, with_schema
@@ -29,19 +29,10 @@ def _whole_seconds(cursor: Cursor) -> int:
     return math.ceil(duration(cursor))
 
 
-def _amount(cursor: Cursor) -> int:
-    try:
-        if (found := to_int(str(cursor.value()))) >= 0:
-            return found
-    except ValueError:
-        pass
-    raise cursor.fail(f"expected an amount such as 100Mi, got {cursor.describe()}")
-
-
 def _threshold(cursor: Cursor) -> str:
     value = str(cursor.value())
     if not value.endswith("%"):
-        _amount(cursor)
+        amount(cursor)
     elif not re.fullmatch(r"(?a)(100|\d{1,2}(\.\d{1,6})?)%", value):
         raise cursor.fail(f"expected a percentage from 0% to 100%, got {value}")
     return value
@@ -79,7 +70,7 @@ def _path(cursor: Cursor) -> str:
 
 
 with_schema(_whole_seconds, schema_of(duration))
-with_schema(_amount, {"type": ["string", "integer"]})
+with_schema(amount, {"type": ["string", "integer"]})
 with_schema(_threshold, {"type": ["string", "integer"], "examples": ["100Mi", "10%"]})
 with_schema(_mirror, {"type": "string", "pattern": "^https?://"})
 with_schema(_path, {"type": "string", "pattern": "^/"})
@@ -102,7 +93,7 @@ _OVERCOMMIT = record(
 _FIELDS = record(
     KubeletConfig,
     {
-        "containerLogMaxSize": ("container_log_max_size", _amount),
+        "containerLogMaxSize": ("container_log_max_size", amount),
         "containerLogMaxFiles": ("container_log_max_files", integer(2, 10_000)),
         "evictionHard": ("eviction_hard", _mapping(_signal, _threshold)),
         "evictionSoft": ("eviction_soft", _mapping(_signal, _threshold)),

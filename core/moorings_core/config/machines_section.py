@@ -14,6 +14,7 @@ from .yaml_reader import (
     Cursor,
     Parser,
     address,
+    amount,
     boolean,
     choice,
     free_form,
@@ -85,7 +86,7 @@ def _files(cursor: Cursor) -> tuple[str, ...]:
 
 
 def _disk_size(cursor: Cursor) -> int:
-    size = simulation_section.amount(cursor)
+    size = amount(cursor)
     if size < SMALLEST_DISK:
         raise cursor.fail(f"expected a size such as 50Gi, of at least 1Gi, got {cursor.describe()}")
     return size

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from moorings_core.base.values import names
-from moorings_core.base.values.quantity import to_int
+from moorings_core.config.yaml_reader import amount
 from moorings_core.ports.simulation import SIMULATED, Outage, PodRule, SimulatedGroup, SimulationConfig, Span
 
 from .yaml_reader import (
@@ -29,16 +29,6 @@ from .yaml_reader import (
 MOST_NODES = 50_000
 MOST_PODS = 10_000
 TAINT = r"([^=:]+)(?:=([^=:]*))?:(NoSchedule|PreferNoSchedule|NoExecute)"
-
-
-def amount(cursor: Cursor) -> int:
-    """Parse a quantity that is not negative."""
-    try:
-        if (found := to_int(str(cursor.value()))) >= 0:
-            return found
-    except ValueError:
-        pass
-    raise cursor.fail(f"expected an amount such as 8 or 256Gi, got {cursor.describe()}")
 
 
 def _seconds(cursor: Cursor) -> float:

@@ -16,6 +16,7 @@ import yaml
 
 from moorings_core.base.suggestions import nearest
 from moorings_core.base.values.durations import seconds_of
+from moorings_core.base.values.quantity import to_int
 
 from . import yaml_nodes
 from .errors import NO_SPACE, ConfigError, combine_errors, not_yaml
@@ -403,3 +404,13 @@ with_schema(network, {"type": "string", "pattern": "^[0-9a-fA-F:.]+(/[0-9]+)?$"}
 with_schema(address, {"type": "string", "pattern": "^[0-9a-fA-F:.]+$"})
 with_schema(free_form, {"type": ["object", "null"]})
 with_schema(labels, {"type": ["object", "null"], "additionalProperties": {"type": "string"}})
+
+
+def amount(cursor: Cursor) -> int:
+    """Parse a quantity that is not negative."""
+    try:
+        if (found := to_int(str(cursor.value()))) >= 0:
+            return found
+    except ValueError:
+        pass
+    raise cursor.fail(f"expected an amount such as 100Mi or 8, got {cursor.describe()}")

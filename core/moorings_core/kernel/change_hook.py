@@ -4,10 +4,11 @@ The program is the filter of sockets that subscribe to the notifications. The ke
 socket's buffer is full. Source: Linux net/netlink/af_netlink.c, do_one_broadcast.
 """
 
-import errno
 import socket
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
+
+from moorings_core.kernel.netlink_socket import open_netlink
 
 from .nftables.connection import NETLINK_NETFILTER, SOL_NETLINK
 from .nftables.monitor import NETLINK_ADD_MEMBERSHIP, NFNLGRP_NFTABLES
@@ -24,22 +25,9 @@ def hooked(program: int) -> Iterator[list[socket.socket]]:
     with ExitStack() as opened:
         sockets = []
         for protocol, groups in GROUPS.items():
-            sock = opened.enter_context(socket.socket(socket.AF_NETLINK, socket.SOCK_RAW | socket.SOCK_NONBLOCK, protocol))
-            sock.bind((0, 0))
+            sock = opened.enter_context(open_netlink(None, protocol, socket.SOCK_NONBLOCK))
             sock.setsockopt(socket.SOL_SOCKET, SO_ATTACH_BPF, program)
             for group in groups:
                 sock.setsockopt(SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, group)
             sockets.append(sock)
         yield sockets
-
-
-def drain(sock: socket.socket) -> None:
-    """Discard the notifications that are waiting."""
-    while True:
-        try:
-            sock.recv(1)
-        except BlockingIOError:
-            return
-        except OSError as error:
-            if error.errno != errno.ENOBUFS:
-                raise

@@ -14,6 +14,8 @@ from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
+from moorings_core.kernel.netlink_socket import open_netlink
+
 from . import netlink, sysctl
 from .namespaces import call_in
 from .nftables import wire
@@ -65,11 +67,7 @@ class Conntrack:
     """A socket to connection tracking in one network namespace. Calls block shortly: from a thread when flows are many."""
 
     def __init__(self, netns: str | None = None) -> None:
-        def open_socket() -> socket.socket:
-            return socket.socket(socket.AF_NETLINK, socket.SOCK_RAW | socket.SOCK_CLOEXEC, NETLINK_NETFILTER)
-
-        self._socket = call_in(netns, open_socket)
-        self._socket.bind((0, 0))
+        self._socket = open_netlink(netns, NETLINK_NETFILTER)
         force_buffer(self._socket, SO_RCVBUFFORCE, 8 << 20)
         self._sequence = 0
 

@@ -13,6 +13,7 @@ from functools import lru_cache
 
 from moorings_core.base.addresses import REMEMBERED, Address, Network, parse_address, parse_network
 from moorings_core.base.bounded_cache import memoize
+from moorings_core.base.component_helpers.node_addresses import internal_ips
 from moorings_core.ports.network import ACCEPTS, RANGES, VTEP_MAC, Peer
 from moorings_core.ports.objects import Object, annotation_of, annotations_of, name_of, status_of
 from moorings_core.ports.ranges import assigned_ranges, routed_ranges
@@ -53,7 +54,7 @@ def read(node: Object, addresses: Iterable[str] = ()) -> ParsedNode:
     """Return a Node as its peers see it; addresses where its status has none."""
     annotations = dict(annotations_of(node))
     listed = status_of(node).get("addresses") or []
-    hosts = tuple(str(item.get("address")) for item in listed if item.get("type") == "InternalIP")
+    hosts = tuple(internal_ips(node))
     found, ranges, mac, wrong = _parsed(hosts, tuple(_ranges(node)), str(annotations.pop(VTEP_MAC, "") or "").lower())
     if mac:
         annotations[VTEP_MAC] = mac

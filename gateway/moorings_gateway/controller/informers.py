@@ -6,6 +6,7 @@ from functools import partial
 from typing import Any
 
 from moorings_core.base.addresses import parse_address
+from moorings_core.base.component_helpers.node_addresses import internal_ips
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, NAMESPACES, NODES, ROLE_BINDINGS, SECRETS, SERVICES
 from moorings_core.ports.client import Client
@@ -87,11 +88,9 @@ def _trimmed(resource: Resource, obj: Object) -> Object:
 
 def _node(parameters: Parameters, standby: Parameters | None, node: Object) -> Object:
     """A node serves while its agent restarts or is not ready; only one that is not heard of is left out."""
-    metadata, status = node["metadata"], status_of(node)
+    metadata = node["metadata"]
     labels = metadata.get("labels") or {}
-    addresses = [
-        each["address"] for each in status.get("addresses") or () if each["type"] == "InternalIP" and _is_endpoint(each["address"])
-    ]
+    addresses = [address for address in internal_ips(node) if _is_endpoint(address)]
     return {
         "metadata": {"name": metadata["name"], "resourceVersion": metadata["resourceVersion"]},
         "selected": selects(parameters, labels) or (standby is not None and selects(standby, labels)),

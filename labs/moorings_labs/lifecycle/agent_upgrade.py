@@ -8,6 +8,7 @@ from contextlib import asynccontextmanager, suppress
 
 from moorings_core.base import patience, release
 from moorings_core.base.component_helpers.node_conditions import is_ready
+from moorings_core.base.tasks import in_background
 from moorings_core.client import problem_reports
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import LEASES, NODES
@@ -36,13 +37,9 @@ async def supervised(lab: Lab, node: str, timeout: float) -> AsyncIterator[None]
     """Surround the restart of an agent, and wait until its node is as well as before. Raises LabError, LabTimeout."""
     async with _client(lab, timeout) as client:
         before = await _nodes(client, [node])
-        renewal = asyncio.create_task(_renew_lease(client, node, lab.config.timing.lease_renew))
-        try:
+        async with in_background(_renew_lease(client, node, lab.config.timing.lease_renew)):
             yield
             await _wait_until_well(lab, client, node, before, timeout)
-        finally:
-            renewal.cancel()
-            await asyncio.wait([renewal])
 
 
 async def require_no_worse(lab: Lab, upgraded: Sequence[str], others: Sequence[str], timeout: float) -> None:

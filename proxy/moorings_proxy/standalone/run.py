@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from moorings_core.base.component_helpers.node_addresses import internal_ips
 from moorings_core.base.http.pages import PLAIN, Page, listen
 from moorings_core.base.log import get_logger
 from moorings_core.base.supervise import until_stopped
@@ -20,7 +21,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig, NetworkConfig, ServicesConfig
 from moorings_core.ports.errors import ApiError, MooringsError, NotFound
 from moorings_core.ports.node import NodeContext
-from moorings_core.ports.objects import Object, Resource, spec_of, status_of
+from moorings_core.ports.objects import Object, Resource, spec_of
 from moorings_core.ports.proxy import Proxy, ProxySettings, StandaloneProxy
 from moorings_core.processes.standalone.connection import connect
 from moorings_proxy.component import ProxyComponent, ProxyObserver
@@ -104,8 +105,8 @@ def _follower(options: Options, context: NodeContext, observer: ProxyObserver) -
 
 async def _context(client: HttpClient, options: Options) -> NodeContext:
     node = await _node(client, options.node)
-    spec, status = spec_of(node or {}), status_of(node or {})
-    listed = tuple(str(a["address"]) for a in status.get("addresses") or () if a.get("type") == "InternalIP")
+    spec = spec_of(node or {})
+    listed = tuple(internal_ips(node or {}))
     addresses = listed or ((options.address,) if options.address else ())
     pods = options.pod_cidrs or tuple(spec.get("podCIDRs") or filter(None, [spec.get("podCIDR")]))
     config = ClusterConfig(network=NetworkConfig(pod_cidrs=pods), services=ServicesConfig(cidrs=await service_cidrs(client)))

@@ -44,10 +44,6 @@ class TaggedType(ResourceType):
             named[name] = replace(resource, name=name)
         return [*named.values()]
 
-    def find(self, name: str) -> Observed | None:
-        """Return the cluster's of a name."""
-        return next((resource for resource in self.list() if resource.name == name), None)
-
     def create(self, resource: Resource, token: str) -> Observed:
         """Create it with its tags, then set the fields that take calls of their own."""
         tags = self._mark.specifications(resource.name, self.kind, more=self._tags_of(resource))

@@ -65,9 +65,6 @@ class _Type(ResourceType):
     def list(self) -> Sequence[Observed]:
         raise NotImplementedError
 
-    def find(self, name: str) -> Observed | None:
-        return next((observed for observed in self.list() if observed.name == name), None)
-
 
 class ServiceAccounts(_Type):
     """Spec: nothing. Outputs: id, the email address; member, as policies name it."""

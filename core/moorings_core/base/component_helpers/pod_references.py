@@ -43,9 +43,14 @@ def _volume_sources(pod: Object) -> Iterator[Object]:
 
 def _from_environment(pod: Object, whole: str, key: str) -> set[str]:
     found: set[str] = set()
-    for part in ("initContainers", "containers", "ephemeralContainers"):
-        for container in pod["spec"].get(part) or ():
-            given: list[Any] = [source.get(whole) for source in container.get("envFrom") or ()]
-            given += [(variable.get("valueFrom") or {}).get(key) for variable in container.get("env") or ()]
-            found.update(reference.get("name", "") for reference in given if reference)
+    for container in all_containers(pod["spec"]):
+        given: list[Any] = [source.get(whole) for source in container.get("envFrom") or ()]
+        given += [(variable.get("valueFrom") or {}).get(key) for variable in container.get("env") or ()]
+        found.update(reference.get("name", "") for reference in given if reference)
     return found
+
+
+def all_containers(spec: Object) -> Iterator[Object]:
+    """Yield the containers of every kind in a pod's spec."""
+    for field in ("initContainers", "containers", "ephemeralContainers"):
+        yield from spec.get(field) or ()

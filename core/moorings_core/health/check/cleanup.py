@@ -3,10 +3,11 @@
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
+from moorings_core.client.lookup import delete_exactly
 from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import INGRESSES, NETWORK_POLICIES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, SERVICES
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import Conflict, Forbidden, NotFound
+from moorings_core.ports.errors import Forbidden, NotFound
 from moorings_core.ports.findings import Failed, Failure
 from moorings_core.ports.objects import Object, Resource, annotations_of, name_of, namespace_of, uid_of
 
@@ -35,9 +36,7 @@ async def clean_up(workspace: Workspace, timeout: float) -> None:
 
 async def remove(client: Client, resource: Resource, item: Object, timeout: float) -> None:
     """Delete an object by its UID, and wait until it is gone. Raises Failed."""
-    metadata = item["metadata"]
-    with suppress(NotFound, Conflict):
-        await client.delete(resource, metadata["name"], metadata.get("namespace", ""), uid=metadata["uid"])
+    await delete_exactly(client, resource, item)
     await _until_gone(client, resource, item, timeout)
 
 

@@ -7,6 +7,7 @@ from contextlib import suppress
 from urllib.parse import urlsplit
 
 from moorings_core.base.addresses import url_host
+from moorings_core.base.component_helpers.node_addresses import internal_ips
 from moorings_core.client.http import HttpClient
 from moorings_core.client.kubeconfig import Credentials
 from moorings_core.client.resources import NODES
@@ -87,7 +88,7 @@ async def _collections(client: HttpClient) -> list[str]:
 async def _ask_agent(node: Object, target: Target, slots: asyncio.Semaphore) -> int:
     """Return the status of the answer, 0 without one. Only a server with the node's certificate is asked."""
     status = status_of(node)
-    address = next((each["address"] for each in status.get("addresses") or () if each["type"] == "InternalIP"), "")
+    address = next(iter(internal_ips(node)), "")
     port = ((status.get("daemonEndpoints") or {}).get("kubeletEndpoint") or {}).get("Port")
     if not address or not port:
         return 0

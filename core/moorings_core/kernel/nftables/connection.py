@@ -11,8 +11,8 @@ from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 from moorings_core.kernel import netlink
-from moorings_core.kernel.namespaces import call_in
 from moorings_core.kernel.netlink import text
+from moorings_core.kernel.netlink_socket import open_netlink
 from moorings_core.kernel.socket_buffers import SO_RCVBUFFORCE, SO_SNDBUFFORCE, force_buffer
 
 from . import wire
@@ -256,13 +256,7 @@ def _error(answer: Message) -> tuple[int, int, str]:
 
 def connect(netns: str | None = None) -> Connection:
     """Return a connection to nf_tables of the network namespace at path netns (None: the caller's). Raises OSError."""
-
-    def open_socket() -> socket.socket:
-        sock = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW | socket.SOCK_CLOEXEC, NETLINK_NETFILTER)
-        sock.bind((0, 0))
-        return sock
-
-    sock = call_in(netns, open_socket)
+    sock = open_netlink(netns, NETLINK_NETFILTER)
     try:
         force_buffer(sock, SO_SNDBUFFORCE, SEND_BUFFER)
         force_buffer(sock, SO_RCVBUFFORCE, RECEIVE_BUFFER)

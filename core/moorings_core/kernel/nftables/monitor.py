@@ -8,7 +8,7 @@ import struct
 from collections.abc import Collection
 from typing import NamedTuple
 
-from moorings_core.kernel.namespaces import call_in
+from moorings_core.kernel.netlink_socket import drain, open_netlink
 from moorings_core.kernel.socket_buffers import SO_RCVBUFFORCE, force_buffer
 
 from . import wire
@@ -36,7 +36,7 @@ class Monitor:
         elements False: transactions that begin with elements of sets are not reported: nearly all that change nothing else.
         listen False: nothing is heard before `listen` is called.
         """
-        self._socket = call_in(netns, _open)
+        self._socket = open_netlink(netns, NETLINK_NETFILTER, socket.SOCK_NONBLOCK)
         force_buffer(self._socket, SO_RCVBUFFORCE, BUFFER)
         _filter(self._socket, ignore, elements)
         if listen:
@@ -67,31 +67,15 @@ class Monitor:
         except OSError as error:
             if error.errno != errno.ENOBUFS:
                 raise
-            self._drain()
+            drain(self._socket)
             found.add(Change(0, ""))
         return found
-
-    def _drain(self) -> None:
-        while True:
-            try:
-                self._socket.recv(BUFFER, socket.MSG_DONTWAIT)
-            except BlockingIOError:
-                return
-            except OSError as error:
-                if error.errno != errno.ENOBUFS:
-                    raise
 
 
 def _touched(data: bytes) -> set[Change]:
     notices = [notice for notice in wire.messages(data) if notice.type != wire.SUBSYSTEM | wire.NEWGEN]
     names = [(notice.family, wire.attribute_map(notice.body).get(1)) for notice in notices]
     return {Change(family, wire.string(name) if name else "") for family, name in names}
-
-
-def _open() -> socket.socket:
-    sock = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW | socket.SOCK_CLOEXEC | socket.SOCK_NONBLOCK, NETLINK_NETFILTER)
-    sock.bind((0, 0))
-    return sock
 
 
 class _Program(ctypes.Structure):

@@ -14,6 +14,7 @@ from contextlib import ExitStack, closing, suppress
 from typing import NamedTuple
 
 from moorings_core.kernel.namespaces import call_in
+from moorings_core.kernel.netlink_socket import open_netlink
 from moorings_core.kernel.packet_patterns import Pattern
 from moorings_core.kernel.socket_buffers import SO_RCVBUFFORCE, force_buffer
 
@@ -67,9 +68,7 @@ class RuleTrace:
         with closing(connect(netns)) as connection:
             families = {name for number, name in FAMILIES.items() if connection.tables(number)}
         with ExitStack() as held:
-            self._socket = held.enter_context(call_in(netns, lambda: socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, NETLINK_NETFILTER)))
-            self._socket.bind((0, 0))
-            self._socket.setblocking(False)
+            self._socket = held.enter_context(open_netlink(netns, NETLINK_NETFILTER, socket.SOCK_NONBLOCK))
             force_buffer(self._socket, SO_RCVBUFFORCE, BUFFER_BYTES)
             if families:
                 self._add_tables(held.enter_context(closing(Commands(netns))), netns, families, patterns)

@@ -11,7 +11,7 @@ from contextlib import closing, contextmanager
 from typing import TypeVar
 
 from moorings_core.kernel import netlink
-from moorings_core.kernel.namespaces import call_in
+from moorings_core.kernel.netlink_socket import open_netlink
 from moorings_core.ports.errors import MooringsError
 
 from . import objects, qdiscs, wire
@@ -207,13 +207,7 @@ def _error(answer: wire.Message) -> tuple[int, str]:
 @contextmanager
 def connect(netns: str | int | None = None) -> Iterator[Connection]:
     """Open a connection to a network namespace (path or descriptor; None: the calling thread's) for a `with` block."""
-
-    def open_socket() -> socket.socket:
-        sock = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW | socket.SOCK_CLOEXEC, socket.NETLINK_ROUTE)
-        sock.bind((0, 0))
-        return sock
-
-    sock = call_in(netns, open_socket)
+    sock = open_netlink(netns, socket.NETLINK_ROUTE)
     sock.setsockopt(SOL_NETLINK, NETLINK_CAP_ACK, 1)
     sock.setsockopt(SOL_NETLINK, NETLINK_EXT_ACK, 1)
     sock.setsockopt(SOL_NETLINK, NETLINK_GET_STRICT_CHK, 1)

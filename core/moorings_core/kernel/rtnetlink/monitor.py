@@ -14,7 +14,7 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
-from moorings_core.kernel.namespaces import call_in
+from moorings_core.kernel.netlink_socket import open_netlink
 
 from . import objects, wire
 from .connection import SOL_NETLINK
@@ -46,14 +46,7 @@ class Monitor:
 
     def __init__(self, netns: str | None = None, ignore: Callable[[wire.Message], bool] = lambda message: False) -> None:
         """ignore: says which notifications do not concern the listener."""
-
-        def open_socket() -> socket.socket:
-            kind = socket.SOCK_RAW | socket.SOCK_CLOEXEC | socket.SOCK_NONBLOCK
-            sock = socket.socket(socket.AF_NETLINK, kind, socket.NETLINK_ROUTE)
-            sock.bind((0, 0))
-            return sock
-
-        self._socket, self._ignore, self._muted = call_in(netns, open_socket), ignore, False
+        self._socket, self._ignore, self._muted = open_netlink(netns, socket.NETLINK_ROUTE, socket.SOCK_NONBLOCK), ignore, False
         for group in (LINK, NEIGH, IPV4_ADDRESS, IPV4_ROUTE, IPV6_ADDRESS, IPV6_ROUTE):
             self._socket.setsockopt(SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, group)
 

@@ -6,8 +6,7 @@ from typing import NamedTuple
 
 from moorings_core.base.scheme.label_index import ByLabel, BySelector
 from moorings_core.base.scheme.selectors import LabelSelector, from_label_selector
-from moorings_core.ports.client import Patch
-from moorings_core.ports.errors import Invalid, NotFound
+from moorings_core.ports.errors import Invalid
 from moorings_core.ports.objects import (
     Key,
     Object,
@@ -21,6 +20,7 @@ from moorings_core.ports.objects import (
     uid_of,
 )
 
+from . import writes
 from .framework import Intent, LiveRead, View, WorkKey
 
 
@@ -138,11 +138,7 @@ class ControllerRefManager:
         return self._change(obj, [r for r in owner_references_of(obj) if r.get("uid") != uid])
 
     def _change(self, obj: Object, references: Sequence[Object]) -> Intent:
-        metadata = obj["metadata"]
-        guard = {"uid": metadata["uid"], "resourceVersion": metadata["resourceVersion"]}
-        patch: Object = {"metadata": {**guard, "ownerReferences": list(references) or None}}
-        write = Patch(self.dependent, metadata["namespace"], metadata["name"], patch)
-        return Intent(write, ignored_errors=(NotFound, Invalid))
+        return writes.set_owners(self.dependent, obj, references, Invalid)
 
 
 def selector_of(owner: Object) -> LabelSelector:
@@ -157,3 +153,8 @@ def own_key(view: View, old: Object | None, new: Object | None) -> Iterable[Work
     """The mapping of a Watch on the controller's own resource: the changed object's key."""
     changed = new if new is not None else old
     return (key_of(changed),) if changed is not None else ()
+
+
+def no_keys(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
+    """Wake no work, for a collection that is only read."""
+    return ()

@@ -10,6 +10,7 @@ from typing import Protocol, runtime_checkable
 
 from moorings_core.base.log import get_logger
 from moorings_core.base.supervise import supervise
+from moorings_core.base.tasks import in_background
 from moorings_core.client.informer import Informer
 from moorings_core.client.resources import CUSTOM_RESOURCE_DEFINITIONS
 from moorings_core.ports.client import Client
@@ -67,8 +68,7 @@ class CustomResourceWatcher:
         cache = self._caches.setdefault(resource, Cache(resource, self._clock))
         informer = Informer(self._client, resource)
         cache.follow(informer)
-        task = asyncio.create_task(informer.run())
-        try:
+        async with in_background(informer.run()) as task:
             try:
                 await informer.synced(SYNC_SECONDS)
             except TimeoutError:
@@ -80,8 +80,6 @@ class CustomResourceWatcher:
                     if watch is not None:
                         loop.watch(watch)
             await task
-        finally:
-            task.cancel()
 
 
 def watched_version(crd: Object) -> Resource | None:

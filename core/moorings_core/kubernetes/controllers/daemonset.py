@@ -104,10 +104,7 @@ class _Step:
         self.intents.append(Intent(Create(PODS, pod), done, PendingEvent(self.owner, "Warning", "FailedCreate", "Error creating: {error}")))
 
     def _delete(self, doomed: Iterable[Object]) -> None:
-        for pod in doomed:
-            done = PendingEvent(self.owner, "Normal", "SuccessfulDelete", f"Deleted pod: {name_of(pod)}")
-            failed = PendingEvent(self.owner, "Warning", "FailedDelete", "Error deleting: {error}")
-            self.intents.append(writes.delete(PODS, pod, done=done, failed=failed))
+        self.intents.extend(writes.delete_pod(self.owner, pod) for pod in doomed)
 
     def status(self) -> Object:
         """Return how the set stands, as of the pods that were seen."""

@@ -11,7 +11,7 @@ from datetime import datetime
 from itertools import islice
 
 from moorings_core.client.informer import IndexFunction
-from moorings_core.ports.client import Delete, Patch, Propagation
+from moorings_core.ports.client import Delete, Propagation
 from moorings_core.ports.errors import Conflict, Invalid, NotFound
 from moorings_core.ports.objects import (
     Object,
@@ -260,7 +260,4 @@ def _unblock(resource: Resource, obj: Object) -> Intent:
 
 
 def _rewrite(resource: Resource, obj: Object, references: Sequence[Object]) -> Intent:
-    metadata = obj["metadata"]
-    guard = {"uid": metadata["uid"], "resourceVersion": metadata["resourceVersion"]}
-    patch: Object = {"metadata": {**guard, "ownerReferences": list(references) or None}}
-    return Intent(Patch(resource, metadata.get("namespace", ""), metadata["name"], patch), ignored_errors=(NotFound, Invalid))
+    return writes.set_owners(resource, obj, references, Invalid)

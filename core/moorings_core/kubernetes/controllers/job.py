@@ -12,7 +12,7 @@ from moorings_core.client.resources import JOBS, PODS
 from moorings_core.ports import conditions, timestamps
 from moorings_core.ports.client import Create, Delete
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object, condition_of, finalizers_of, is_deleting, name_of, namespace_of, owner_references_of, uid_of
+from moorings_core.ports.objects import Object, condition_of, finalizers_of, is_deleting, namespace_of, owner_references_of, uid_of
 
 from . import job_policies, pods, writes
 from .controller_ref import ControllerRefManager, by_controller, dependents_key, own_key, selector_of
@@ -241,10 +241,7 @@ class _Step:
         return Intent(Create(PODS, pod), done, PendingEvent(self.job, "Warning", "FailedCreate", "Error creating: {error}"))
 
     def _delete(self, doomed: Iterable[Object]) -> None:
-        for pod in doomed:
-            done = PendingEvent(self.job, "Normal", "SuccessfulDelete", f"Deleted pod: {name_of(pod)}")
-            failed = PendingEvent(self.job, "Warning", "FailedDelete", "Error deleting: {error}")
-            self.intents.append(writes.delete(PODS, pod, done=done, failed=failed))
+        self.intents.extend(writes.delete_pod(self.job, pod) for pod in doomed)
 
     def _put(self, condition: Object) -> None:
         self.status["conditions"] = conditions.put(self.status.get("conditions") or (), condition)

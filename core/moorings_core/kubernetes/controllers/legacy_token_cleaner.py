@@ -10,6 +10,7 @@ from datetime import datetime, timedelta
 
 from moorings_core.base.component_helpers.pod_references import secrets
 from moorings_core.client.resources import CONFIG_MAPS, PODS, SECRETS, SERVICE_ACCOUNTS
+from moorings_core.kubernetes.controllers.controller_ref import no_keys
 from moorings_core.ports import timestamps
 from moorings_core.ports.client import Delete, Patch
 from moorings_core.ports.errors import Conflict, NotFound
@@ -37,7 +38,7 @@ class LegacyTokenCleaner:
 
     def watches(self) -> Sequence[Watch]:
         """Reads Secrets, accounts and pods; what says since when use is noted makes it begin."""
-        return (Watch(CONFIG_MAPS, _if_tracking), Watch(SECRETS, _nothing), Watch(SERVICE_ACCOUNTS, _nothing), Watch(PODS, _nothing))
+        return (Watch(CONFIG_MAPS, _if_tracking), Watch(SECRETS, no_keys), Watch(SERVICE_ACCOUNTS, no_keys), Watch(PODS, no_keys))
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Mark or delete what has been unused for so long."""
@@ -96,7 +97,3 @@ def _day(text: object) -> datetime | None:
 def _if_tracking(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     if new is not None and name_of(new) == TRACKING and new["metadata"].get("namespace") == "kube-system":
         yield SWEEP
-
-
-def _nothing(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-    return ()

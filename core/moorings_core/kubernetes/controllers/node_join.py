@@ -11,6 +11,7 @@ from moorings_core.base.pki import join_request, join_token
 from moorings_core.base.pki.csr_signing import SignRequest
 from moorings_core.base.pki.join_request import Address, JoinRequest
 from moorings_core.client.resources import CERTIFICATE_SIGNING_REQUESTS, ENDPOINT_SLICES, NODES, SECRETS
+from moorings_core.kubernetes.controllers.controller_ref import no_keys
 from moorings_core.ports import timestamps
 from moorings_core.ports.client import Delete, Update
 from moorings_core.ports.cluster import ClusterConfig
@@ -41,8 +42,8 @@ class NodeJoin:
     def watches(self) -> Sequence[Watch]:
         """Reads requests and tokens; nodes and the API's endpoints for names and addresses that are taken."""
         requests = Watch(CERTIFICATE_SIGNING_REQUESTS, _of_request, {BY_TOKEN: _token_of})
-        nodes = Watch(NODES, _nothing, {BY_ADDRESS: _addresses})
-        return requests, Watch(SECRETS, _of_secret), nodes, Watch(ENDPOINT_SLICES, _nothing), watch_record()
+        nodes = Watch(NODES, no_keys, {BY_ADDRESS: _addresses})
+        return requests, Watch(SECRETS, _of_secret), nodes, Watch(ENDPOINT_SLICES, no_keys), watch_record()
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Look at one token, and the first of its requests that waits."""
@@ -134,7 +135,3 @@ def _of_secret(view: View, old: Object | None, new: Object | None) -> Iterable[W
 
 def _addresses(node: Object) -> list[str]:
     return [address["address"] for address in status_of(node).get("addresses") or ()]
-
-
-def _nothing(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-    return ()

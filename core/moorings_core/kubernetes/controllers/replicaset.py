@@ -53,7 +53,7 @@ class ReplicaSetController:
         counts = (own, summarize(adopted.owned, ReplicaCounts, *criteria))
         missing = 0 if is_deleting(owner) else _replicas(owner) - sum(each.active for each in counts)
         doomed = self._doomed(owner, min(-missing, BURST), adopted.owned, own.unselected, view, now) if missing < 0 else ()
-        changes = [*self._create(owner, missing, view), *(self._delete(owner, pod) for pod in doomed)]
+        changes = [*self._create(owner, missing, view), *(writes.delete_pod(owner, pod) for pod in doomed)]
         status = writes.status(self._resource, owner, self._status(owner, counts, view, now))
         return Result(
             [*self._pods.release(owner, own.unselected.values()), *adopted.intents, *changes, *status],
@@ -68,11 +68,6 @@ class ReplicaSetController:
         done = PendingEvent(owner, "Normal", "SuccessfulCreate", "Created pod: {name}")
         intent = Intent(Create(PODS, pod), done, PendingEvent(owner, "Warning", "FailedCreate", "Error creating: {error}"))
         return [intent] * min(missing, 1 if view.errors else BURST)  # what was refused is tried by one, not by hundreds
-
-    @staticmethod
-    def _delete(owner: Object, pod: Object) -> Intent:
-        done = PendingEvent(owner, "Normal", "SuccessfulDelete", f"Deleted pod: {name_of(pod)}")
-        return writes.delete(PODS, pod, done=done, failed=PendingEvent(owner, "Warning", "FailedDelete", "Error deleting: {error}"))
 
     def _doomed(
         self, owner: Object, count: int, adopted: Sequence[Object], released: Container[Key], view: View, now: datetime

@@ -4,10 +4,11 @@ persistentVolumeClaimRetentionPolicy says whether claims go with their set (when
 """
 
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS
-from moorings_core.ports.client import Create, Patch
-from moorings_core.ports.errors import AlreadyExists, NotFound
+from moorings_core.ports.client import Create
+from moorings_core.ports.errors import AlreadyExists
 from moorings_core.ports.objects import Object, labels_of, name_of, namespace_of, owner_references_of, uid_of
 
+from . import writes
 from .controller_ref import reference_to
 from .framework import Intent, PendingEvent, View
 from .statefulset_pods import claim_name
@@ -41,7 +42,7 @@ class StatefulSetClaims:
             others = [reference for reference in known if not self._is_ours(reference, number)]
             wanted = others if any(r.get("controller") for r in others) else [*others, *self._owners(pod, condemned)]
             if wanted != known:
-                found.append(_own(claim, wanted))
+                found.append(writes.set_owners(PERSISTENT_VOLUME_CLAIMS, claim, wanted))
         return found
 
     def _owners(self, pod: Object, condemned: bool) -> list[Object]:
@@ -74,10 +75,3 @@ class StatefulSetClaims:
         done = PendingEvent(self._owner, "Normal", "SuccessfulCreate", f"{what} success")
         failed = PendingEvent(self._owner, "Warning", "FailedCreate", f"{what} failed error: {{error}}")
         return Intent(Create(PERSISTENT_VOLUME_CLAIMS, claim), done, failed, ignored_errors=(AlreadyExists,))
-
-
-def _own(claim: Object, references: list[Object]) -> Intent:
-    metadata = claim["metadata"]
-    guard = {"uid": metadata["uid"], "resourceVersion": metadata["resourceVersion"]}
-    patch = {"metadata": {**guard, "ownerReferences": references or None}}
-    return Intent(Patch(PERSISTENT_VOLUME_CLAIMS, metadata["namespace"], metadata["name"], patch), ignored_errors=(NotFound,))

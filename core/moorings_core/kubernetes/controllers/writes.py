@@ -1,8 +1,11 @@
 """Common writes of controllers: status updates, deletions and finalizers."""
 
-from moorings_core.ports.client import Delete, Update
-from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object, Resource
+from collections.abc import Sequence
+
+from moorings_core.client.resources import PODS
+from moorings_core.ports.client import Delete, Patch, Update
+from moorings_core.ports.errors import ApiError, NotFound
+from moorings_core.ports.objects import Object, Resource, name_of
 
 from .framework import Intent, PendingEvent
 
@@ -36,3 +39,18 @@ def with_finalizer(resource: Resource, obj: Object, finalizer: str) -> Intent:
     metadata = obj["metadata"]
     finalizers = [*(metadata.get("finalizers") or ()), finalizer]
     return Intent(Update(resource, {**obj, "metadata": {**metadata, "finalizers": finalizers}}), ignored_errors=(NotFound,))
+
+
+def delete_pod(owner: Object, pod: Object) -> Intent:
+    """Delete a pod, and tell its owner how that went."""
+    done = PendingEvent(owner, "Normal", "SuccessfulDelete", f"Deleted pod: {name_of(pod)}")
+    failed = PendingEvent(owner, "Warning", "FailedDelete", "Error deleting: {error}")
+    return delete(PODS, pod, done=done, failed=failed)
+
+
+def set_owners(resource: Resource, obj: Object, references: Sequence[Object], *ignored: type[ApiError]) -> Intent:
+    """Replace the owner references of this version of an object. An absent object counts as success, and so do the ignored errors."""
+    metadata = obj["metadata"]
+    guard = {"uid": metadata["uid"], "resourceVersion": metadata["resourceVersion"]}
+    patch: Object = {"metadata": {**guard, "ownerReferences": list(references) or None}}
+    return Intent(Patch(resource, metadata.get("namespace", ""), metadata["name"], patch), ignored_errors=(NotFound, *ignored))

@@ -17,6 +17,7 @@ from collections.abc import Sequence
 from moorings_core.base.component_helpers import csi_secrets
 from moorings_core.base.protos import csi_pb2 as csi
 from moorings_core.base.values.quantity import parse, to_int
+from moorings_core.client.editing import only_for
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
@@ -30,7 +31,7 @@ from moorings_core.kubernetes.kubelet.volumes import local_volumes
 from moorings_core.ports import timestamps
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict
-from moorings_core.ports.objects import Key, Object, key_of, name_of
+from moorings_core.ports.objects import Key, Object, key_of, name_of, namespace_of
 
 from .driver_assignment import Assignment, HasDrivers
 from .quantities import quantity
@@ -221,9 +222,8 @@ class Resizer:
         return await self._patch(claim, status)
 
     async def _patch(self, claim: Object, status: Object) -> Object:
-        metadata = claim["metadata"]
-        patch = {"metadata": {"resourceVersion": metadata["resourceVersion"]}, "status": status}
-        return await self._client.patch(PERSISTENT_VOLUME_CLAIMS, metadata["name"], metadata["namespace"], patch, subresource="status")
+        patch = only_for(claim, {"status": status})
+        return await self._client.patch(PERSISTENT_VOLUME_CLAIMS, name_of(claim), namespace_of(claim), patch, subresource="status")
 
 
 def state_of(claim: Object) -> str:

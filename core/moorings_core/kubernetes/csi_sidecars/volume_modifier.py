@@ -1,5 +1,6 @@
 """VolumeAttributesClass changes: ControllerModifyVolume for claims. Source: external-resizer's modify controller (KEP-3751)."""
 
+from moorings_core.client.editing import only_for
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
@@ -8,7 +9,7 @@ from moorings_core.kubernetes.kubelet.csi.client import CsiError
 from moorings_core.kubernetes.kubelet.csi.driver_registration import Driver
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import Conflict, NotFound
-from moorings_core.ports.objects import Key, Object, key_of, name_of
+from moorings_core.ports.objects import Key, Object, key_of, name_of, namespace_of
 
 from .driver_assignment import Assignment
 from .external_resizer import condition, since
@@ -95,9 +96,8 @@ class Modifier:
         return None
 
     async def _tell(self, claim: Object, status: Object) -> Object:
-        metadata = claim["metadata"]
-        patch = {"metadata": {"resourceVersion": metadata["resourceVersion"]}, "status": status}
-        return await self._client.patch(PERSISTENT_VOLUME_CLAIMS, metadata["name"], metadata["namespace"], patch, subresource="status")
+        patch = only_for(claim, {"status": status})
+        return await self._client.patch(PERSISTENT_VOLUME_CLAIMS, name_of(claim), namespace_of(claim), patch, subresource="status")
 
 
 def _others(claim: Object) -> list[Object]:

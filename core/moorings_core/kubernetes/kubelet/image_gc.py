@@ -10,6 +10,7 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
+from moorings_core.base.component_helpers.pod_references import all_containers
 from moorings_core.base.log import get_logger
 from moorings_core.base.monitoring.metrics import Metric, register_source
 from moorings_core.client.events import EventRecorder
@@ -111,6 +112,5 @@ class ImageGarbageCollector:
 
 
 def _named(pod: Object) -> Iterator[str]:
-    for kind in ("containers", "initContainers", "ephemeralContainers"):
-        yield from (container.get("image", "") for container in pod["spec"].get(kind) or ())
+    yield from (container.get("image", "") for container in all_containers(pod["spec"]))
     yield from ((volume.get("image") or {}).get("reference", "") for volume in pod["spec"].get("volumes") or ())

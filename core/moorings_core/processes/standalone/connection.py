@@ -3,13 +3,14 @@
 import asyncio
 from pathlib import Path
 
+from moorings_core.base.component_helpers.node_addresses import internal_ips
 from moorings_core.base.log import RepeatFilter, get_logger
 from moorings_core.client import kubeconfig as kubeconfigs
 from moorings_core.client.http import HttpClient
 from moorings_core.client.resources import NODES
 from moorings_core.ports.client import Client, ClientOptions
 from moorings_core.ports.errors import ApiError
-from moorings_core.ports.objects import Object, status_of
+from moorings_core.ports.objects import Object
 
 log = get_logger(__name__)
 RETRY_SECONDS = 1.0
@@ -22,8 +23,7 @@ def connect(kubeconfig: Path | None, user_agent: str) -> HttpClient:
 
 def internal_addresses(node: Object | None) -> tuple[str, ...]:
     """Return a Node's InternalIPs, IPv4 first."""
-    entries = status_of(node or {}).get("addresses") or ()
-    return tuple(sorted((str(entry["address"]) for entry in entries if entry.get("type") == "InternalIP"), key=lambda text: ":" in text))
+    return tuple(sorted(internal_ips(node or {}), key=lambda text: ":" in text))
 
 
 async def wait_for_addresses(client: Client, name: str) -> tuple[str, ...]:

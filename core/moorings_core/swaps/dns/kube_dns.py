@@ -9,12 +9,13 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
+from moorings_core.client.lookup import delete_exactly
 from moorings_core.client.resources import ENDPOINT_SLICES, ENDPOINTS, PODS, SERVICES
 from moorings_core.ports import dns
 from moorings_core.ports.client import Client
 from moorings_core.ports.dns import MANAGED_BY, NAME, NAMESPACE, SERVICE_NAME, SLICE_CONTROLLER, EndpointRole
 from moorings_core.ports.errors import AlreadyExists, NotFound
-from moorings_core.ports.objects import Object, is_deleting, name_of, uid_of
+from moorings_core.ports.objects import Object, is_deleting, name_of
 from moorings_core.swaps.backend_swap import SwapFailed
 
 SELECTOR = {"k8s-app": NAME}
@@ -109,8 +110,7 @@ class KubeDns:
 
     async def _delete(self, slices: Collection[Object]) -> None:
         for piece in slices:
-            with suppress(NotFound):
-                await self._client.delete(ENDPOINT_SLICES, name_of(piece), NAMESPACE, uid=uid_of(piece))
+            await delete_exactly(self._client, ENDPOINT_SLICES, piece)
 
 
 def _ready_endpoints(piece: Object) -> list[Object]:

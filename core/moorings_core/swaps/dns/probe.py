@@ -12,6 +12,7 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
+from moorings_core.base.tasks import all_in_background
 from moorings_core.config.resolv_conf import Upstream, parse_upstreams, read_resolv_conf, upstream_resolv_conf
 from moorings_core.ports.cluster import DnsConfig, ServicesConfig
 from moorings_core.swaps.backend_swap import SwapFailed
@@ -62,14 +63,10 @@ def configured_upstreams(config: DnsConfig, own: Collection[str]) -> list[Upstre
 
 async def probe_upstreams(servers: Collection[Upstream]) -> None:
     """Raise SwapFailed unless one server responds. Any response counts, because a site's server need not know the root zone."""
-    probes = [asyncio.create_task(probe_failure(partial(_responds, server), UPSTREAM_SECONDS)) for server in servers]
-    try:
+    async with all_in_background(probe_failure(partial(_responds, server), UPSTREAM_SECONDS) for server in servers) as probes:
         for probe in asyncio.as_completed(probes):
             if not await probe:
                 return
-    finally:
-        for task in probes:
-            task.cancel()
     names = ", ".join(f"{address} port {port}" for address, port in servers)
     raise SwapFailed(f"no upstream DNS server answers ({names}); correct the setting, or use --skip-probes")
 

@@ -5,18 +5,18 @@ from __future__ import annotations
 import asyncio
 import shlex
 from collections.abc import Callable, Collection, Coroutine, Mapping
-from contextlib import suppress
 
 from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.base.component_helpers.probe_pods import SERVE, STAY, addresses_of, default_image, last_words, probe_spec, url_of
 from moorings_core.base.name_lists import some
 from moorings_core.base.polling import Attempts
 from moorings_core.base.supervise import in_own_task
+from moorings_core.client.lookup import delete_exactly
 from moorings_core.client.resources import BACKEND_SWAPS, PODS, SERVICES
 from moorings_core.client.warning_events import last_warning
 from moorings_core.config.cluster_map import NAMESPACE
-from moorings_core.ports.errors import ApiError, Conflict, NotFound, first_cause
-from moorings_core.ports.objects import Object, is_deleting, name_of, uid_of
+from moorings_core.ports.errors import ApiError, first_cause
+from moorings_core.ports.objects import Object, is_deleting, name_of
 from moorings_core.swaps import stored_file
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.choice import Section
@@ -105,13 +105,11 @@ async def remove_probes(run: SwapRun) -> None:
     """Delete the swap's pods and their Services, and wait until the pods of Ready nodes are gone."""
     selector = f"{LABEL}={run.uid}"
     for service in (await run.client.list(SERVICES, NAMESPACE, labels=selector)).items:
-        with suppress(NotFound, Conflict):
-            await run.client.delete(SERVICES, name_of(service), NAMESPACE, uid=uid_of(service))
+        await delete_exactly(run.client, SERVICES, service)
     while True:
         pods = (await run.client.list(PODS, NAMESPACE, labels=selector)).items
         for pod in (pod for pod in pods if not is_deleting(pod)):
-            with suppress(NotFound, Conflict):
-                await run.client.delete(PODS, name_of(pod), NAMESPACE, uid=uid_of(pod))
+            await delete_exactly(run.client, PODS, pod)
         if not any(is_ready(run.nodes.get(pod["spec"]["nodeName"]) or {}) for pod in pods):
             return
         await run.pause_for("the probe pods to end")

@@ -5,6 +5,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
+from moorings_core.base.component_helpers.node_addresses import internal_ips
 from moorings_core.client import resources
 from moorings_core.client.cloud_view import addresses_of
 from moorings_core.client.paging import all_of
@@ -96,7 +97,7 @@ def _of_service(service: Object, backing_nodes: Sequence[Object]) -> Iterator[En
         for address in addresses_of(service):
             yield Entrance(LOAD_BALANCER, owners, address, port["port"])
         if service["spec"].get("type") == "NodePort" and port.get("nodePort") and backing_nodes:
-            yield from (Entrance(NODE_PORT, owners, address, port["nodePort"]) for address in _internal_addresses(backing_nodes[0]))
+            yield from (Entrance(NODE_PORT, owners, address, port["nodePort"]) for address in internal_ips(backing_nodes[0]))
 
 
 def _of_ingress(ingress: Object) -> Iterator[Entrance]:
@@ -124,10 +125,6 @@ def _of_pod(pod: Object) -> Iterator[Entrance]:
 def _owners(kind: str, obj: Object) -> list[ObjectName]:
     namespace = key_of(obj).namespace
     return [ObjectName.of(kind, obj), *(ObjectName(owner["kind"], namespace, owner["name"]) for owner in owner_references_of(obj))]
-
-
-def _internal_addresses(node: Object) -> list[str]:
-    return [entry["address"] for entry in status_of(node).get("addresses") or () if entry["type"] == "InternalIP"]
 
 
 def _is_tcp(port: Object) -> bool:

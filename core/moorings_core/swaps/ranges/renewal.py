@@ -4,7 +4,6 @@ No node is cordoned: all of them hand out new addresses by then, so a pod may re
 """
 
 from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
-from contextlib import suppress
 from functools import partial
 
 from moorings_core.base.component_helpers.node_removal import MIRROR
@@ -15,12 +14,12 @@ from moorings_core.base.name_lists import some
 from moorings_core.base.polling import Attempts
 from moorings_core.client import drain
 from moorings_core.client.last_replicas import LastReplicas
+from moorings_core.client.lookup import delete_exactly
 from moorings_core.client.paging import pages_of
 from moorings_core.client.resources import PODS
 from moorings_core.ports.conditions import is_ready
-from moorings_core.ports.errors import Conflict, NotFound
 from moorings_core.ports.losses import Waiver
-from moorings_core.ports.objects import Object, annotations_of, name_of, namespace_of, spec_of, uid_of
+from moorings_core.ports.objects import Object, annotations_of, spec_of, uid_of
 from moorings_core.ports.ranges import fits
 from moorings_core.swaps.backend_swap import SwapFailed
 from moorings_core.swaps.health import confirm_health
@@ -54,8 +53,7 @@ class Renewal:
         """Delete outdated pods that serve nobody. Their addresses may be why, and then no budget would ever let the others go."""
         for pod in await self.remaining():
             if _is_replaced(pod) and not is_ready(pod) and owner_of(pod).get("kind") != "Job":
-                with suppress(NotFound, Conflict):
-                    await self._run.client.delete(PODS, name_of(pod), namespace_of(pod), uid=uid_of(pod))
+                await delete_exactly(self._run.client, PODS, pod)
 
     async def renew_all(self) -> None:
         """Renew the pods of each node, once the workloads have recovered from the one before."""

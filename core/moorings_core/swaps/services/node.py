@@ -12,6 +12,7 @@ from functools import partial
 from ipaddress import ip_network
 
 from moorings_core.base.log import get_logger
+from moorings_core.base.tasks import in_background
 from moorings_core.client.resources import NODES
 from moorings_core.config import backends
 from moorings_core.config.backend_calls import STOP_SECONDS, call_backend, rehearse_create
@@ -44,11 +45,8 @@ class _Proxy:
 
     async def wait(self, event: asyncio.Event, seconds: float | None) -> None:
         """Wait for an event, the end of the backend, or the end of the time."""
-        waiting = asyncio.create_task(event.wait())
-        try:
+        async with in_background(event.wait()) as waiting:
             await asyncio.wait((waiting, self.task), timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
-        finally:
-            waiting.cancel()
 
 
 class ProxySwap:

@@ -4,6 +4,7 @@ import shlex
 from contextlib import suppress
 from functools import partial
 
+from moorings_core.base.component_helpers.node_addresses import internal_ips
 from moorings_core.base.component_helpers.node_conditions import is_ready
 from moorings_core.base.name_lists import some
 from moorings_core.client.resources import BACKEND_SWAPS, ENDPOINT_SLICES, SERVICES
@@ -120,8 +121,7 @@ async def _listeners(run: SwapRun, family: str) -> tuple[list[str], int]:
     for piece in (await run.client.list(ENDPOINT_SLICES, "default", labels=f"{SERVICE_NAME}=kubernetes")).items:
         if piece["addressType"] == family and piece.get("endpoints"):
             return [endpoint["addresses"][0] for endpoint in piece["endpoints"]], piece["ports"][0]["port"]
-    entries = [entry for node in run.nodes.items.values() if is_ready(node) for entry in node["status"].get("addresses") or ()]
-    addresses = [entry["address"] for entry in entries if entry["type"] == "InternalIP"]
+    addresses = [address for node in run.nodes.items.values() if is_ready(node) for address in internal_ips(node)]
     return [address for address in addresses if (":" in address) == (family == "IPv6")], KUBELET_PORT
 
 

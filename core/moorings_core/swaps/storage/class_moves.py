@@ -7,6 +7,7 @@ from moorings_core.base.name_lists import some
 from moorings_core.base.tasks import in_background
 from moorings_core.base.terminal.plans import counted
 from moorings_core.client.informer import Informer
+from moorings_core.client.lookup import delete_exactly
 from moorings_core.client.resources import PODS, VOLUME_MOVES
 from moorings_core.ports import timestamps
 from moorings_core.ports.errors import ApiError, NotFound
@@ -19,7 +20,6 @@ from moorings_core.volumes.planning.claim_groups import claim_groups
 from moorings_core.volumes.planning.cluster_view import listed
 from moorings_core.volumes.volume_moves import COPYING, FAILED, GROUP, PENDING, PLANNED_NODE, SWAP, phase_of
 
-from .class_objects import delete_exactly
 from .drift import BoundClaim, annotate_volume
 
 STALL_SECONDS = 3600.0

@@ -4,13 +4,13 @@ from contextlib import suppress
 
 from moorings_core.base.component_helpers import class_secrets
 from moorings_core.base.component_helpers.storage_class import DEFAULT, is_default
-from moorings_core.client.lookup import find
+from moorings_core.client.lookup import delete_exactly, find
 from moorings_core.client.resources import CSI_DRIVERS, STORAGE_CLASSES
 from moorings_core.config.storage_choice import OF_CLASS
 from moorings_core.kubernetes.api.bootstrap import DEFAULT_CLASS
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import Object, Resource, annotations_of, labels_of, name_of
+from moorings_core.ports.objects import Object, annotations_of, labels_of, name_of
 from moorings_core.swaps.backend_swap import SwapFailed
 
 from .class_plan import CARRIED_OVER, OF_VOLUMES, differing_fields
@@ -103,10 +103,3 @@ async def put_csi_driver(client: Client, wanted: Object) -> None:
     if live is not None:
         await delete_exactly(client, CSI_DRIVERS, live)
     await client.create(CSI_DRIVERS, wanted)
-
-
-async def delete_exactly(client: Client, resource: Resource, obj: Object) -> None:
-    """Delete an object by its UID. Raises ApiError."""
-    metadata = obj["metadata"]
-    with suppress(NotFound):
-        await client.delete(resource, metadata["name"], metadata.get("namespace", ""), uid=metadata["uid"])

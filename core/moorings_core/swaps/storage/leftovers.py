@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from moorings_core.base.component_helpers.csi_volumes import driver_of
-from moorings_core.client.lookup import find
+from moorings_core.client.lookup import delete_exactly, find
 from moorings_core.client.resources import (
     CONFIG_MAPS,
     PERSISTENT_VOLUME_CLAIMS,
@@ -25,7 +25,7 @@ from moorings_core.swaps.directives import directive_of
 from moorings_core.volumes.planning.cluster_view import listed
 from moorings_core.volumes.planning.driver_set import DriverSet, running, to_keep
 
-from .class_objects import FORMER_CLASS, delete_exactly
+from .class_objects import FORMER_CLASS
 from .drift import volumes_of
 from .former_classes import StorageInventory
 

@@ -23,6 +23,7 @@ from moorings_core.base.component_helpers.snapshot_classes import (
 from moorings_core.base.log import get_logger
 from moorings_core.client.informer import Informer
 from moorings_core.client.keyed_worker import KeyedWorker
+from moorings_core.client.lookup import delete_exactly
 from moorings_core.client.resources import CONFIG_MAPS, CSI_NODES, VOLUME_GROUP_SNAPSHOT_CLASSES, VOLUME_SNAPSHOT_CLASSES
 from moorings_core.config import ConfigError, cluster_map
 from moorings_core.config.parameters import capabilities
@@ -34,7 +35,6 @@ from moorings_core.ports.objects import Object, Resource, annotation_of, annotat
 from moorings_core.ports.parameters import Capability
 from moorings_core.volumes.planning.driver_set import NodeDriver, driver_of_entry, running
 
-from .class_objects import delete_exactly
 from .class_plan import differing_fields
 from .server import stored_config
 

@@ -15,7 +15,7 @@ from functools import partial
 from moorings_core.base.command_errors import SwapTimeout
 from moorings_core.base.name_lists import some
 from moorings_core.base.terminal.plans import counted
-from moorings_core.client.lookup import find
+from moorings_core.client.lookup import delete_exactly, find
 from moorings_core.client.resources import CSI_DRIVERS
 from moorings_core.config import load_text, with_storage
 from moorings_core.ports.objects import annotation_of, key_of, name_of
@@ -32,7 +32,6 @@ from moorings_core.volumes.volume_moves import FORMER_OF, RETURNED, SWAP, is_for
 from . import checks, new_drivers, trial
 from .class_moves import ClassMoves
 from .class_objects import (
-    delete_exactly,
     delete_helper,
     mark_default,
     put_class,

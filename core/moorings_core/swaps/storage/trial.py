@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from moorings_core.base.component_helpers.csi_names import CAPACITY_MANAGER
 from moorings_core.base.component_helpers.volume_matching import size
-from moorings_core.client.lookup import find
+from moorings_core.client.lookup import delete_exactly, find
 from moorings_core.client.resources import (
     BACKEND_SWAPS,
     CSI_DRIVERS,
@@ -42,7 +42,7 @@ from moorings_core.volumes.planning.placement_losses import placement_losses
 
 from . import new_drivers
 from .class_moves import move_spec
-from .class_objects import delete_exactly, delete_helper, put_helper
+from .class_objects import delete_helper, put_helper
 from .drift import stale_claims
 from .leftovers import await_deletions
 from .move_forecast import declared_traits

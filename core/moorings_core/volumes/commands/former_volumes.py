@@ -8,6 +8,7 @@ from dataclasses import replace
 from moorings_core.base.command_errors import SwapTimeout
 from moorings_core.base.component_helpers.volume_nodes import is_stranded, stranded_advice
 from moorings_core.base.terminal.plans import Method, PlanStep
+from moorings_core.client.lookup import delete_exactly
 from moorings_core.client.resources import NODES, PERSISTENT_VOLUMES, VOLUME_MOVES
 from moorings_core.ports.client import Client
 from moorings_core.ports.errors import NotFound
@@ -73,8 +74,7 @@ async def forget(client: Client, volume: Object, timeout: float) -> str:
         return f"{name} of {claim} no longer exists"
     for move in moves:
         if is_over(move) and (move["status"].get("source") or {}).get("volume") == name:
-            with suppress(NotFound):
-                await client.delete(VOLUME_MOVES, name_of(move), claim.namespace, uid=uid_of(move))
+            await delete_exactly(client, VOLUME_MOVES, move)
     if volume["spec"]["persistentVolumeReclaimPolicy"] != "Delete":
         return (
             f"{name} of {claim} has the reclaim policy Retain, so it is kept with its data: `kubectl delete pv {name}` removes the object"

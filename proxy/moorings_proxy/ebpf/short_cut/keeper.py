@@ -13,6 +13,7 @@ from pathlib import Path
 from moorings_core.base import problems
 from moorings_core.base.log import get_logger
 from moorings_core.kernel import bpf, change_hook, nftables
+from moorings_core.kernel.netlink_socket import drain
 from moorings_core.ports.errors import MooringsError
 from moorings_proxy.ebpf import compiler
 
@@ -71,7 +72,7 @@ class ShortCut:
     def _refresh(self) -> None:
         try:
             for sock in self._notifications:
-                change_hook.drain(sock)
+                drain(sock)
             changes = self._programs.changes()
             clearance = inspect(self._rules)
             self._programs.apply(clearance, changes)

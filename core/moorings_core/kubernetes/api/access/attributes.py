@@ -1,12 +1,12 @@
 """Authorization attributes and decisions. Source: apiserver authorizer.Attributes."""
 
-import json
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from typing import NamedTuple, Protocol
 
 from moorings_core.base.http.message import Request
 from moorings_core.base.scheme.selectors import FieldSelector, parse_fields
+from moorings_core.base.scheme.warnings.common import quoted
 from moorings_core.kubernetes.api.requests.context import User
 from moorings_core.kubernetes.api.requests.request_info import RequestInfo
 from moorings_core.ports.errors import Forbidden
@@ -87,11 +87,6 @@ def forbidden(group: str, plural: str, name: str, why: str) -> Forbidden:
 def with_verb(asked: Attributes, verb: str) -> Attributes:
     """Return the same attributes with another verb."""
     return replace(asked, verb=verb)
-
-
-def quoted(text: str) -> str:
-    """Return a string as Go's %q writes it."""
-    return json.dumps(text, ensure_ascii=False)
 
 
 def quoted_list(texts: Iterable[str]) -> str:

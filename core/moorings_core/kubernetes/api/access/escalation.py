@@ -5,13 +5,14 @@ Source: upstream's policy-based storage of roles and bindings.
 
 from dataclasses import dataclass
 
+from moorings_core.base.scheme.warnings.common import quoted
 from moorings_core.kubernetes.api.requests import status_errors
 from moorings_core.kubernetes.api.requests.context import User
 from moorings_core.kubernetes.api.requests.request_info import RequestInfo
 from moorings_core.ports.errors import Forbidden
 from moorings_core.ports.objects import Object, Resource
 
-from .attributes import RBAC, Attributes, forbidden, quoted, quoted_list
+from .attributes import RBAC, Attributes, forbidden, quoted_list
 from .authorizer import UnionAuthorizer
 from .policy_rules import described, missing
 from .rbac import RbacAuthorizer

@@ -10,10 +10,11 @@ from urllib.parse import unquote
 
 from moorings_core.base.bounded_cache import BoundedCache
 from moorings_core.base.http.message import Request
+from moorings_core.base.scheme.warnings.common import quoted
 from moorings_core.kubernetes.api.requests.context import ANONYMOUS, MASTERS, User
 from moorings_core.ports.errors import BadRequest, Forbidden
 
-from .attributes import Attributes, forbidden_request, quoted
+from .attributes import Attributes, forbidden_request
 from .authorizer import UnionAuthorizer
 from .node_authorizer import NODES
 from .node_authorizer import PREFIX as NODE

@@ -12,8 +12,8 @@ from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial
 
-from moorings_core.base.addresses import parse_address
 from moorings_core.base.component_helpers import csi_secrets
+from moorings_core.base.component_helpers.node_addresses import valid_internal_ips
 from moorings_core.kubernetes.api.cache.collection import Change, Collection
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
 from moorings_core.ports.network import WIREGUARD_KEY
@@ -83,16 +83,9 @@ def wireguard_key(node: Object) -> bytes:
         return b""
 
 
-def internal_ips(node: Object) -> list[str]:
-    """Return the valid InternalIPs of a Node, in their order and in canonical form."""
-    entries = status_of(node).get("addresses") or ()
-    addresses = (parse_address(str(entry.get("address"))) for entry in entries if entry.get("type") == "InternalIP")
-    return [str(address) for address in addresses if address]
-
-
 def _tunnel_claims(node: Object) -> list[bytes | str]:
     key = wireguard_key(node)
-    return [key, *internal_ips(node)] if key else []
+    return [key, *valid_internal_ips(node)] if key else []
 
 
 class NodeIndexes:

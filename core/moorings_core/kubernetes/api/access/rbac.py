@@ -8,13 +8,14 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 
 from moorings_core.base.bounded_cache import BoundedCache
+from moorings_core.base.scheme.warnings.common import quoted
 from moorings_core.kubernetes.api.cache.collection import Change
 from moorings_core.kubernetes.api.cache.watch_cache import WatchCache
 from moorings_core.kubernetes.api.offload import on_loop
 from moorings_core.kubernetes.api.requests.context import User
 from moorings_core.ports.objects import Key, Object, key_of, namespace_of
 
-from .attributes import RBAC, Attributes, Decision, quoted
+from .attributes import RBAC, Attributes, Decision
 from .policy_rules import PolicyRule, parse
 
 MAX_CACHED_PERMISSIONS = 4096

@@ -13,7 +13,8 @@ from dataclasses import dataclass
 from cryptography import x509
 from cryptography.x509.oid import NameOID
 
-from moorings_core.kubernetes.api.access.attributes import Attributes, forbidden, quoted
+from moorings_core.base.scheme.warnings.common import quoted
+from moorings_core.kubernetes.api.access.attributes import Attributes, forbidden
 from moorings_core.kubernetes.api.access.authorizer import UnionAuthorizer
 from moorings_core.kubernetes.api.access.node_authorizer import PREFIX, node_of
 from moorings_core.kubernetes.api.requests.context import MASTERS, User

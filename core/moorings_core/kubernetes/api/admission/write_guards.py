@@ -6,9 +6,10 @@ import functools
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from moorings_core.base.scheme.warnings.common import quoted
 from moorings_core.config import cluster_map
 from moorings_core.kubernetes.api.access import cluster_file_guard
-from moorings_core.kubernetes.api.access.attributes import RBAC, Attributes, forbidden_request, quoted, with_verb
+from moorings_core.kubernetes.api.access.attributes import RBAC, Attributes, forbidden_request, with_verb
 from moorings_core.kubernetes.api.access.authorizer import UnionAuthorizer
 from moorings_core.kubernetes.api.access.escalation import EscalationCheck
 from moorings_core.kubernetes.api.access.node_authorizer import node_of

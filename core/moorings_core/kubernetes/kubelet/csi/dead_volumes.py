@@ -4,16 +4,15 @@ As in a failover, disruption budgets are not asked: such a pod can't work, and w
 """
 
 import asyncio
-from contextlib import suppress
 
 from moorings_core.base.component_helpers.volume_marks import is_mover
 from moorings_core.base.polling import is_set_within
 from moorings_core.client.events import EventRecorder
 from moorings_core.client.keyed_worker import KeyedWorker
+from moorings_core.client.lookup import delete_exactly
 from moorings_core.client.resources import PODS
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import Conflict, NotFound
-from moorings_core.ports.objects import Object, is_deleting, key_of, owner_references_of, uid_of
+from moorings_core.ports.objects import Object, is_deleting, owner_references_of, uid_of
 from moorings_core.ports.storage import DEAD_VOLUME
 
 from .client import CsiError
@@ -61,9 +60,7 @@ class DeadVolumes:
             self._events.event(pod, "Warning", REASON, f"{cause}. Nothing would replace this pod: delete it yourself", every=600)
             return
         self._events.event(pod, "Warning", REASON, f"{cause}. The pod is replaced")
-        key = key_of(pod)
-        with suppress(NotFound, Conflict):
-            await self._client.delete(PODS, key.name, key.namespace, uid=uid_of(pod))
+        await delete_exactly(self._client, PODS, pod)
 
 
 def _has_successor(pod: Object) -> bool:

@@ -7,17 +7,16 @@ driver has the same time to register then as after its own restart.
 import asyncio
 import time
 from collections.abc import Sequence
-from contextlib import suppress
 from pathlib import Path
 
 from moorings_core.base.log import get_logger
 from moorings_core.base.values import names
 from moorings_core.client.keyed_worker import KeyedWorker
+from moorings_core.client.lookup import delete_exactly
 from moorings_core.client.resources import RESOURCE_SLICES
 from moorings_core.kubernetes.kubelet.csi.client import is_listening
 from moorings_core.ports.client import Client
-from moorings_core.ports.errors import NotFound
-from moorings_core.ports.objects import name_of, uid_of
+from moorings_core.ports.objects import name_of
 
 from .health import HealthCache
 from .plugin import DraError, DraPlugin
@@ -89,8 +88,7 @@ class Drivers:
     async def _wipe(self, name: str) -> None:
         for each in (await self._client.list(RESOURCE_SLICES, fields=f"spec.nodeName={self._node},spec.driver={name}")).items:
             if not await self._is_there(name):
-                with suppress(NotFound):
-                    await self._client.delete(RESOURCE_SLICES, name_of(each), uid=uid_of(each))
+                await delete_exactly(self._client, RESOURCE_SLICES, each)
                 log.info("ResourceSlice of a gone driver deleted", driver=name, slice=name_of(each))
 
     async def _watch_health(self, name: str) -> float | None:

@@ -7,6 +7,7 @@ from moorings_core.base.component_helpers.volume_marks import MOVE
 from moorings_core.client import resources
 from moorings_core.client.resources import BACKUP_REPOSITORIES, BACKUP_TASKS, NODES, PODS, VOLUME_BACKUPS, VOLUME_RESTORES
 from moorings_core.kubernetes.controllers import pods, writes
+from moorings_core.kubernetes.controllers.controller_ref import no_keys
 from moorings_core.kubernetes.controllers.framework import Intent, Result, View, Watch, WorkKey
 from moorings_core.kubernetes.controllers.volumes.attachdetach import claim_keys
 from moorings_core.ports import conditions, timestamps
@@ -45,8 +46,8 @@ class BackupTaskController:
         return (
             Watch(resources.PERSISTENT_VOLUME_CLAIMS, wakeups.of_claim, {BY_MOVE: made_by}),
             Watch(PODS, wakeups.of_pod, {BY_CLAIM: claim_keys, BY_MOVE: made_by, pauses.BY_PAUSE: pauses.by_pause}),
-            Watch(resources.CSI_STORAGE_CAPACITIES, wakeups.nothing, {placement.BY_CLASS: placement.class_of_capacity}),
-            *(Watch(resource, wakeups.nothing) for resource in (*quiet, *WORKLOADS)),
+            Watch(resources.CSI_STORAGE_CAPACITIES, no_keys, {placement.BY_CLASS: placement.class_of_capacity}),
+            *(Watch(resource, no_keys) for resource in (*quiet, *WORKLOADS)),
         )
 
     def adopt(self, resource: Resource) -> Watch | None:
@@ -56,10 +57,10 @@ class BackupTaskController:
         if resource in snapshots.RESOURCES:
             return Watch(
                 resource,
-                wakeups.of_owned if resource.namespaced else wakeups.nothing,
+                wakeups.of_owned if resource.namespaced else no_keys,
                 {BY_MOVE: made_by if resource.namespaced else wakeups.unindexed},
             )
-        return Watch(resource, wakeups.nothing, {UNFINISHED: wakeups.unindexed}) if resource == BACKUP_REPOSITORIES else None
+        return Watch(resource, no_keys, {UNFINISHED: wakeups.unindexed}) if resource == BACKUP_REPOSITORIES else None
 
     def reconcile(self, key: WorkKey, view: View, now: datetime) -> Result:
         """Return the next step of a task."""

@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 
 from moorings_core.client.resources import BACKUP_SCHEDULES, PERSISTENT_VOLUME_CLAIMS, PODS, VOLUME_BACKUPS
 from moorings_core.kubernetes.controllers import writes
-from moorings_core.kubernetes.controllers.controller_ref import reference_to
+from moorings_core.kubernetes.controllers.controller_ref import no_keys, reference_to
 from moorings_core.kubernetes.controllers.cron_schedule import Schedule
 from moorings_core.kubernetes.controllers.framework import Intent, PendingEvent, Result, View, Watch, WorkKey
 from moorings_core.ports import timestamps
@@ -15,8 +15,6 @@ from moorings_core.ports.errors import AlreadyExists
 from moorings_core.ports.objects import Object, Resource, is_deleting, key_of, name_of, namespace_of, resource_version_of, status_of, uid_of
 from moorings_core.volumes import backup_sets
 from moorings_core.volumes.volume_backups import COMPLETED, is_finished
-
-from .wakeups import nothing
 
 OF_SCHEDULE = "backup schedule"
 OVERDUE_SECONDS = 3600
@@ -40,7 +38,7 @@ class BackupScheduleController:
 
     def watches(self) -> Sequence[Watch]:
         """Reads the claims and pods that schedules of sets select."""
-        return Watch(PERSISTENT_VOLUME_CLAIMS, nothing), Watch(PODS, nothing)
+        return Watch(PERSISTENT_VOLUME_CLAIMS, no_keys), Watch(PODS, no_keys)
 
     def adopt(self, resource: Resource) -> Watch | None:
         """Watch schedules and their backups."""

@@ -52,11 +52,6 @@ def unindexed(obj: Object) -> Iterable[str]:
     return ()
 
 
-def nothing(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-    """Wake no task."""
-    return ()
-
-
 def of_task(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
     """Wake a task, its set, the next one in its queue, and the finished ones that it may replace."""
     task = new or old or {}

@@ -9,7 +9,7 @@ from moorings_core.base.component_helpers.volume_marks import move_of, role_of
 from moorings_core.client import resources
 from moorings_core.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, VOLUME_MOVES
 from moorings_core.kubernetes.controllers import pods, writes
-from moorings_core.kubernetes.controllers.controller_ref import controller_of
+from moorings_core.kubernetes.controllers.controller_ref import controller_of, no_keys
 from moorings_core.kubernetes.controllers.framework import LiveRead, Result, View, Watch, WorkKey
 from moorings_core.kubernetes.controllers.volumes.attachdetach import claim_keys
 from moorings_core.ports import timestamps
@@ -48,10 +48,10 @@ class VolumeMoveController:
             Watch(PERSISTENT_VOLUME_CLAIMS, _of_claim),
             Watch(PERSISTENT_VOLUMES, _of_volume),
             Watch(PODS, _of_pod, {BY_CLAIM: claim_keys, BY_MOVE: made_by}),
-            Watch(resources.CSI_STORAGE_CAPACITIES, _nothing, {placement.BY_CLASS: placement.class_of_capacity}),
-            Watch(resources.POD_DISRUPTION_BUDGETS, _nothing, {budgets.BY_LABEL: budgets.required_label}),
-            *(Watch(resource, _nothing if resource != resources.STATEFUL_SETS else _of_stateful_set) for resource in WORKLOADS),
-            *(Watch(resource, _nothing) for resource in (*quiet, resources.VOLUME_ATTRIBUTES_CLASSES)),
+            Watch(resources.CSI_STORAGE_CAPACITIES, no_keys, {placement.BY_CLASS: placement.class_of_capacity}),
+            Watch(resources.POD_DISRUPTION_BUDGETS, no_keys, {budgets.BY_LABEL: budgets.required_label}),
+            *(Watch(resource, no_keys if resource != resources.STATEFUL_SETS else _of_stateful_set) for resource in WORKLOADS),
+            *(Watch(resource, no_keys) for resource in (*quiet, resources.VOLUME_ATTRIBUTES_CLASSES)),
         )
 
     def adopt(self, resource: Resource) -> Watch | None:
@@ -183,10 +183,6 @@ def _moved_claim(move: Object) -> Iterable[str]:
 
 def _after(move: Object) -> Iterable[str]:
     return (move["spec"]["after"],) if move["spec"].get("after") else ()
-
-
-def _nothing(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:
-    return ()
 
 
 def _of_move(view: View, old: Object | None, new: Object | None) -> Iterable[WorkKey]:

@@ -11,7 +11,8 @@ from functools import partial
 
 from moorings_core.base.component_helpers.pod_references import config_maps, secrets
 from moorings_core.base.pki import renewal
-from moorings_core.kubernetes.api.access.attributes import Attributes, Authorizer, forbidden, quoted
+from moorings_core.base.scheme.warnings.common import quoted
+from moorings_core.kubernetes.api.access.attributes import Attributes, Authorizer, forbidden
 from moorings_core.kubernetes.api.access.node_authorizer import LEASES, MIRROR, NODES, PREFIX
 from moorings_core.kubernetes.api.access.node_view import NodeIndexes, NodeView
 from moorings_core.kubernetes.api.admission.extensions import NodeCheck, node_check

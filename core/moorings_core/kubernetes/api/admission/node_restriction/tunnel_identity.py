@@ -4,8 +4,9 @@ Peers give a key or an address that two Nodes name to the live one, then to the 
 one off by its key, or receive what pods send to its address. Upstream has no such check, so it only protects Nodes that have a key.
 """
 
-from moorings_core.kubernetes.api.access.attributes import quoted
-from moorings_core.kubernetes.api.access.node_view import NodeView, internal_ips, wireguard_key
+from moorings_core.base.component_helpers.node_addresses import valid_internal_ips
+from moorings_core.base.scheme.warnings.common import quoted
+from moorings_core.kubernetes.api.access.node_view import NodeView, wireguard_key
 from moorings_core.ports.objects import Object, name_of, status_of
 
 
@@ -20,8 +21,8 @@ def taken(view: NodeView, new: Object, old: Object) -> str:
         for other in holders.find(key):
             if name_of(other) != view.node:
                 return f"may not announce the WireGuard key of the node {quoted(name_of(other))}"
-    addresses = internal_ips(new)
-    for address in addresses if old and addresses != internal_ips(old) else ():
+    addresses = valid_internal_ips(new)
+    for address in addresses if old and addresses != valid_internal_ips(old) else ():
         for other in holders.find(address):
             if _age(old) < _age(other) and _is_live(other):
                 return f"may not take the InternalIP {address} of the node {quoted(name_of(other))}"

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 
+from moorings_core.base.component_helpers.pod_references import all_containers
 from moorings_core.ports.objects import Object
 
 from .formatting import containers, counted, quoted, setters
@@ -34,12 +35,6 @@ OLD_PROFILES = ("runtime/default", "docker/default")
 SELINUX = frozenset({"", "container_t", "container_init_t", "container_kvm_t"})
 
 
-def all_containers(spec: Object) -> Iterator[Object]:
-    """Yield the containers of every kind."""
-    for field in ("initContainers", "containers", "ephemeralContainers"):
-        yield from spec.get(field) or ()
-
-
 def security(holder: Object) -> Object:
     """Return the securityContext of a pod's spec or a container."""
     return holder.get("securityContext") or {}
@@ -59,18 +54,23 @@ def is_plain(metadata: Object, spec: Object) -> bool:
     return True
 
 
-def app_armor(metadata: Object, spec: Object) -> Finding:
-    """Other AppArmor profiles than the runtime's or the node's."""
-    values: set[str] = set()
+def _other_profiles(spec: Object, field: str) -> tuple[bool, list[str], set[str]]:
+    """Return whether the pod has a profile other than the runtime's or the node's, which containers have one, and the types."""
+    kinds: set[str] = set()
 
     def wrong(holder: Object) -> bool:
-        profile = security(holder).get("appArmorProfile")
+        profile = security(holder).get(field)
         if profile is None or profile.get("type") in ("RuntimeDefault", "Localhost"):
             return False
-        values.add(profile.get("type", ""))
+        kinds.add(profile.get("type", ""))
         return True
 
-    pod, names = wrong(spec), [c["name"] for c in all_containers(spec) if wrong(c)]
+    return wrong(spec), [container["name"] for container in all_containers(spec) if wrong(container)], kinds
+
+
+def app_armor(metadata: Object, spec: Object) -> Finding:
+    """Other AppArmor profiles than the runtime's or the node's."""
+    pod, names, values = _other_profiles(spec, "appArmorProfile")
     annotations = sorted(
         f"{k}={json.dumps(v)}"
         for k, v in (metadata.get("annotations") or {}).items()
@@ -163,16 +163,7 @@ def seccomp_annotations(metadata: Object, spec: Object) -> Finding:
 
 def seccomp(metadata: Object, spec: Object) -> Finding:
     """Seccomp profiles other than the runtime's and the node's."""
-    kinds: set[str] = set()
-
-    def wrong(holder: Object) -> bool:
-        profile = security(holder).get("seccompProfile")
-        if profile is None or profile.get("type") in ("RuntimeDefault", "Localhost"):
-            return False
-        kinds.add(profile.get("type", ""))
-        return True
-
-    pod, names = wrong(spec), [c["name"] for c in all_containers(spec) if wrong(c)]
+    pod, names, kinds = _other_profiles(spec, "seccompProfile")
     if not (pod or names):
         return None
     return "seccompProfile", f"{setters(pod, names)} must not set securityContext.seccompProfile.type to {quoted(sorted(kinds))}"

@@ -1,8 +1,9 @@
 """Pod Security Standards, level restricted: the checks beyond baseline."""
 
+from moorings_core.base.component_helpers.pod_references import all_containers
 from moorings_core.ports.objects import Object
 
-from .baseline import Check, Finding, all_containers, security
+from .baseline import Check, Finding, security
 from .formatting import containers, counted, quoted, setters
 
 VOLUMES = frozenset(["configMap", "csi", "downwardAPI", "emptyDir", "ephemeral", "image", "persistentVolumeClaim", "projected", "secret"])

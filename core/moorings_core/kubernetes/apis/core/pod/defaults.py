@@ -1,7 +1,6 @@
 """Defaults of pods and pod templates."""
 
-from collections.abc import Iterator
-
+from moorings_core.base.component_helpers.pod_references import all_containers
 from moorings_core.kubernetes.apis.core.pod import disabled_fields
 from moorings_core.kubernetes.apis.core.pod.image_pull_policy import pull_policy
 from moorings_core.ports.objects import Object, status_of
@@ -26,7 +25,7 @@ def pod_spec(spec: Object) -> None:
         term.setdefault("preference", {})
     for volume in spec.get("volumes") or ():
         _volume(volume)
-    for container in _containers(spec):
+    for container in all_containers(spec):
         _container(container)
 
 
@@ -46,16 +45,11 @@ def set_defaults(obj: Object) -> None:
         status["podIPs"] = [{"ip": status["podIP"]}]
     if spec["terminationGracePeriodSeconds"] < 0:
         spec["terminationGracePeriodSeconds"] = 1
-    for container in _containers(spec):
+    for container in all_containers(spec):
         if spec.get("hostNetwork"):
             _host_ports(container)
     for container in [*(spec.get("initContainers") or ()), *(spec.get("containers") or ())]:
         _requests_from_limits(container)
-
-
-def _containers(spec: Object) -> Iterator[Object]:
-    for field in ("initContainers", "containers", "ephemeralContainers"):
-        yield from spec.get(field) or ()
 
 
 def _host_ports(container: Object) -> None:

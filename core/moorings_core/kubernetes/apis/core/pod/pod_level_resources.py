@@ -1,5 +1,6 @@
 """Defaults of pod-level resources: from the containers' and from each other. Source: upstream's DefaultPodLevelResources."""
 
+from moorings_core.base.component_helpers.pod_references import all_containers
 from moorings_core.base.component_helpers.resource_lists import (
     POD_LEVEL,
     ZERO,
@@ -35,5 +36,4 @@ def _fill(spec: Object, own: Object) -> None:
 
 
 def _all_limited(spec: Object, name: str) -> bool:
-    containers = [*(spec.get("containers") or ()), *(spec.get("initContainers") or ()), *(spec.get("ephemeralContainers") or ())]
-    return all(name in ((c.get("resources") or {}).get("limits") or {}) for c in containers)
+    return all(name in ((c.get("resources") or {}).get("limits") or {}) for c in all_containers(spec))

@@ -114,10 +114,6 @@ def amount_ref(reference: Object, path: Path, *, volume: bool = False) -> list[F
     return found
 
 
-def _amount(reference: Object, path: Path) -> list[FieldError]:
-    return amount_ref(reference, path)
-
-
 def _field(reference: Object, path: Path) -> list[FieldError]:
     return field_ref(reference, ENVIRONMENT_FIELDS, path)
 
@@ -134,7 +130,7 @@ def _file(reference: Object, path: Path) -> list[FieldError]:
     return found + (security_contexts.no_backsteps(file, path / "path") if file else [required(path / "path")])
 
 
-SOURCES = {"fieldRef": _field, "resourceFieldRef": _amount, "configMapKeyRef": _key, "secretKeyRef": _key, "fileKeyRef": _file}
+SOURCES = {"fieldRef": _field, "resourceFieldRef": amount_ref, "configMapKeyRef": _key, "secretKeyRef": _key, "fileKeyRef": _file}
 
 
 def file_volumes(containers: Sequence[tuple[Object, Path]], volumes: Sequence[Object]) -> list[FieldError]:
