@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass
 from ipaddress import ip_network
-from typing import NoReturn
+from typing import TYPE_CHECKING, NoReturn
 
 from .kinds import Node
 from .objects import Object, annotation_of, name_of, spec_of
+
+if TYPE_CHECKING:
+    import asyncio
 
 STANDBY_RANGES = "moorings.dev/standby-pod-ranges"
 """Node annotation: ranges that are routed to the node beside spec.podCIDRs, but give new pods no address; separated by commas."""
@@ -100,6 +102,8 @@ class RangeFeed:
             name: The component's name in messages.
             adopt: Returns once the component works with the context's `pod_cidrs` and `service_cidrs`.
         """
+        import asyncio  # commands that only read declarations start faster without it
+
         follower = _Follower(name, asyncio.Event())
         self._followers.append(follower)
         try:

@@ -1,9 +1,7 @@
 """Cron expressions: five fields, or @hourly and its like. Source: robfig/cron's standard parser, whose messages these are."""
 
 import re
-from calendar import monthrange
 from dataclasses import dataclass
-from zoneinfo import ZoneInfo
 
 from .durations import seconds_of
 
@@ -63,6 +61,9 @@ def parse(text: str) -> Expression:
 
 def problem(text: str, time_zone: str = "") -> str:
     """Return what is wrong with a schedule or its time zone, or ""."""
+    from calendar import monthrange  # every process reads the cluster file, and few files have a schedule
+    from zoneinfo import ZoneInfo
+
     try:
         zone, expression = split_zone(text.strip())
         times = parse(expression)
