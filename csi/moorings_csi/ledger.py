@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Concatenate, Literal, ParamSpec, Protocol, TextIO, TypeVar
 
 from moorings_core.base import file_lock, release
+from moorings_core.ports.backend import require_base_if_used
 
 from .errors import NoSuchVolume, PoolFull, StorageError
 from .journal import Journal
@@ -43,6 +44,7 @@ class Ledger:
         self.claims = Journal(meta / "claims", VolumeClaim, owned=False)
         self.claims_lock = threading.Lock()
         self.admission = threading.RLock()
+        require_base_if_used(pool, VolumeManager)
         self.manager = pool if isinstance(pool, VolumeManager) else None
 
     @contextmanager

@@ -31,7 +31,7 @@ PLANTED = {
 # The code has moved on since these commits, so each edit switches off what its commit added.
 REVERTED = {
     # 82ef72b4 DNS: answer from a standby while the agent is away
-    "dns-standby": Edit("core/moorings_core/processes/agent/main.py", "options.resolv_conf, PORT)", "options.resolv_conf)"),
+    "dns-standby": Edit("core/moorings_core/processes/agent/main.py", "options.resolv_conf, has_standby=True)", "options.resolv_conf)"),
     # 2ab5180f Policies: stay closed through a flush, and skip empty sets
     "flush-guard": Edit("cni/moorings_cni/network_policy/flush_guard.py", "if not wanted:", "if True:"),
     # af3e5f37 Pods stay ready while all nodes are silent

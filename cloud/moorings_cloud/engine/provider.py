@@ -142,7 +142,10 @@ class Provider(ABC):
 
     @abstractmethod
     def routes(self, nodes: Sequence[Object], view: ClusterView) -> Sequence[Resource]:
-        """Return the routes to the pod ranges of nodes, () where the network needs none. Pure."""
+        """Return the routes to the pod ranges of nodes, () where the network needs none. Pure.
+
+        A resource must depend only on the nodes whose `routes_of` name it, because a change may be planned with those alone.
+        """
 
     @abstractmethod
     def ingress(self, service: Object, observed: Sequence[Observed]) -> Sequence[Object]:

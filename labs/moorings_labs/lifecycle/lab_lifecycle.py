@@ -175,7 +175,7 @@ def _require_creatable(name: str, config: ClusterConfig, publish: Sequence[Publi
 
 async def _take_over(lab: Lab) -> None:
     """Refuse a lab that runs a release which is too old, and otherwise migrate its files. Raises LabError."""
-    await asyncio.to_thread(running_release.require_supported, lab, starts_servers=True)
+    await asyncio.to_thread(running_release.require_supported, lab, is_repair=True)
     lab.layout.migrate_cluster_file()
 
 
@@ -348,6 +348,7 @@ async def start(lab: Lab, node: str, timeout: float) -> None:
     if not (plan.is_server or plan.is_bare):
         need_server(lab)
     with locked(lab.state.name):
+        await asyncio.to_thread(running_release.require_supported, lab, is_repair=plan.is_server or plan.is_bare)
         await _power_on(lab, node, timeout)
         await wait_until_started(lab, node, timeout)
 
@@ -355,12 +356,12 @@ async def start(lab: Lab, node: str, timeout: float) -> None:
 async def power_on(lab: Lab, node: str, timeout: float = 60) -> None:
     """Start a node without waiting for it, and without need of the server. Raises LabError, NodeError."""
     with locked(lab.state.name):
+        await asyncio.to_thread(running_release.require_supported, lab, is_repair=True)
         await _power_on(lab, node, timeout)
 
 
 async def _power_on(lab: Lab, node: str, timeout: float) -> None:
     plan = lab.plan(node)
-    await asyncio.to_thread(running_release.require_supported, lab, starts_servers=plan.is_server)
     await provide_disk(plan)
     await connect(lab, {node}, timeout)
     await egress.resume(lab, timeout)

@@ -18,11 +18,13 @@ from moorings_core.ports.simulation import REAL_NODES
 from moorings_labs.lab import Lab, LabError, need_server
 from moorings_labs.node import node_processes
 
+REPAIR_SECONDS = 5.0
 
-def require_supported(lab: Lab, *, starts_servers: bool = False) -> None:
+
+def require_supported(lab: Lab, *, is_repair: bool = False) -> None:
     """Raise LabError if a process that is too old runs in a lab, or if the API can't say that none does. Blocks.
 
-    A caller that starts servers may go on without an answer, because it repairs the API. It asks again before it restarts an agent.
+    A repair, which starts a server or heals a fault, goes on without an answer, because the API may need it in order to answer.
     """
     _require_own_roots(lab)
     if not (lab.servers and lab.distribution.has("restarts")):
@@ -31,11 +33,12 @@ def require_supported(lab: Lab, *, starts_servers: bool = False) -> None:
     agents = [node for node, _ in lab.state.nodes if _runs_other_code(lab, node, "agent", AGENT_PORT)]
     if not (servers or agents):
         return
+    seconds = REPAIR_SECONDS if is_repair else version_skew.ANSWER_SECONDS
     try:
         need_server(lab)
-        names = with_client(lab.layout.kubeconfig, lambda client: _old_processes(client, servers, agents))
+        names = with_client(lab.layout.kubeconfig, lambda client: _old_processes(client, servers, agents, seconds))
     except (ApiError, LabError, OSError) as error:
-        if starts_servers:
+        if is_repair:
             return
         problem = version_skew.doubt(sorted({*servers, *agents}))
         raise _refusal(lab, problem, f"`moorings fault heal` and `moorings up {lab.state.name}`") from error
@@ -80,9 +83,9 @@ def _runs_other_code(lab: Lab, node: str, program: str, port: int) -> bool:
     return node_processes.is_listening(lab.layout, node, program, port)
 
 
-async def _old_processes(client: Client, servers: list[str], agents: list[str]) -> list[str]:
+async def _old_processes(client: Client, servers: list[str], agents: list[str], seconds: float) -> list[str]:
     """Only the given processes are judged: the API shows the version of before for one that has just started."""
-    async with asyncio.timeout(version_skew.ANSWER_SECONDS):
+    async with asyncio.timeout(seconds):
         leases = await identity_lease.list_live_leases(client) if servers else []
         nodes = await all_of(client, NODES, labels=REAL_NODES)
     old_agents = [name_of(node) for node in nodes if name_of(node) in agents and version_skew.has_old_agent(node)]

@@ -7,6 +7,7 @@ import pytest
 
 from moorings_core.base.release import VERSION
 from moorings_labs.lab import find_lab
+from moorings_labs.node import node_processes
 from tests.upgrades import release
 from tests.upgrades.linked_lab import lab_of_release, pid_of, runs_from
 
@@ -67,3 +68,13 @@ def test_old_agents_are_not_restarted_beside_a_server_that_was_off(tmp_path):
         assert (refused.returncode, "other code than this runs on node-1" in refused.stderr) == (1, True), refused
         assert REFUSAL + "node-1" in lab.moorings("up", "--no-merge", timeout=200, check=False).stderr
         assert pid_of(lab, "node-1") == agent
+
+
+def test_a_fault_is_healed_while_no_server_can_name_the_releases(tmp_path):
+    nodes = "[{name: server, roles: [server]}, {name: node-1}, {name: node-2}]"
+    with lab_of_release(tmp_path, f"storage: [{{name: local, backend: hostpath}}]\nlab: {{nodes: {nodes}}}\n") as lab:
+        lab.moorings("fault", "kill", "node-1")
+        lab.moorings("fault", "kill", "server")
+        assert "other code than this runs on node-2" in lab.moorings("fault", "freeze", "node-2", check=False).stderr
+        lab.moorings("fault", "heal", timeout=200)
+        assert node_processes.pid_of(find_lab(lab.name).layout, "node-1")

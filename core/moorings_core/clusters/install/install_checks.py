@@ -22,7 +22,7 @@ from moorings_core.kubernetes.store import active_store
 from moorings_core.kubernetes.store.store_choice import SWAP_ADVICE, holds_cluster
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig, StoreConfig
-from moorings_core.ports.errors import MooringsError
+from moorings_core.ports.errors import MooringsError, reason_of
 
 from . import systemd_units
 
@@ -124,8 +124,8 @@ def _check_agent_release(kubeconfig: Path, name: str) -> None:
     try:
         node = _ask(kubeconfig, lambda client: client.get(NODES, name))
     except (MooringsError, OSError) as error:
-        advice = "repair the API first, or, if you know that it is, run `systemctl stop moorings-agent` and repeat this command"
-        raise InstallRefused(f"{version_skew.doubt([name])}: {advice}") from error
+        advice = "If you know that it is, run `systemctl stop moorings-agent`, which leaves the pods running, and repeat this command"
+        raise InstallRefused(f"{version_skew.doubt([name])} ({reason_of(error)}). {advice}") from error
     if version_skew.has_old_agent(node):
         raise InstallRefused(f"{version_skew.complaint([name])}: {version_skew.ADVICE}")
 

@@ -109,6 +109,8 @@ def install(role: str, command: Sequence[str]) -> Restart:
 
 def main_pid(role: str) -> int:
     """Return the process of a role's service, or 0 if it has none. Raises SystemdError, OSError."""
+    if not BOOTED.is_dir():
+        return 0
     return int(systemctl("show", "-p", "MainPID", "--value", installation.unit_file(role).name))
 
 

@@ -22,7 +22,7 @@ OLDEST_RUNNING = "0.5.0"
 """The oldest release whose processes may run beside this one"""
 ADVICE = f"upgrade the cluster to {OLDEST_RUNNING} first, or power its machines off and start them with this release"
 ANSWER_SECONDS = 20.0
-"""How long a command that may be repairing the API waits for it to name the releases"""
+"""How long a command waits for the API to name the releases"""
 AGENT_MARK = "+moorings"
 """In the kubeletVersion of a Node with moorings' agent; the agent's version follows"""
 
