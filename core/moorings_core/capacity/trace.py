@@ -1,6 +1,6 @@
 """A trace: CSV with one row for machines that come, or for a job, in the order of time. It is read as a stream.
 
-docs/reference/capacity.md has the columns. Source of the quoting: RFC 4180.
+docs/guides/capacity.md has the columns. Source of the quoting: RFC 4180.
 """
 
 import csv
