@@ -27,7 +27,7 @@ REVERT_SECONDS = 30.0
 
 
 class GatewaySteps(Steps):
-    """See docs/reference/gateway.md, "Swaps"."""
+    """See docs/guides/gateway.md#swapping-the-gateway."""
 
     timeout = 120.0
 

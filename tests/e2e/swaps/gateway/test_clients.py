@@ -1,4 +1,4 @@
-"""What docs/reference/gateway.md promises about clients, tested through a lab's load balancer; with cases from others' bug reports."""
+"""What docs/guides/gateway.md promises about clients, tested through a lab's load balancer; with cases from others' bug reports."""
 
 import json
 import socket
