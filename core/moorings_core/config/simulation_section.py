@@ -31,6 +31,11 @@ MOST_PODS = 10_000
 TAINT = r"([^=:]+)(?:=([^=:]*))?:(NoSchedule|PreferNoSchedule|NoExecute)"
 
 
+def _amount(cursor: Cursor) -> int:
+    """It has a schema of its own, because `with_schema` on `amount` would also change the kubelet's fields."""
+    return amount(cursor)
+
+
 def _seconds(cursor: Cursor) -> float:
     """Unlike `yaml_reader.duration`, it has the schema below: `with_schema` changes a parser for all its users."""
     return duration_in(str(cursor.value()), cursor)
@@ -76,10 +81,10 @@ def _zone(cursor: Cursor) -> str:
 
 for _parser in (_seconds, _span):
     with_schema(_parser, {"type": ["string", "integer"], "examples": ["200ms", "1h30m"]})
-with_schema(amount, {"type": ["string", "integer"], "examples": ["256Gi"]})
+with_schema(_amount, {"type": ["string", "integer"], "examples": ["256Gi"]})
 with_schema(_share, {"type": "string", "pattern": "^[0-9.]+%$"})
 with_schema(taint, {"type": "string", "pattern": f"^{TAINT}$"})
-with_schema(_resources, {"type": ["object", "null"], "additionalProperties": schema_of(amount)})
+with_schema(_resources, {"type": ["object", "null"], "additionalProperties": schema_of(_amount)})
 with_schema(_zone, schema_of(text))
 GROUP_FIELDS: dict[str, tuple[str, Parser[Any]]] = {
     "runtime": ("runtime", choice("simulated")),
@@ -87,9 +92,9 @@ GROUP_FIELDS: dict[str, tuple[str, Parser[Any]]] = {
     "prefix": ("prefix", name),
     "count": ("count", integer(1, MOST_NODES)),
     "cpu": ("cpu", number(0.001)),
-    "memory": ("memory", amount),
+    "memory": ("memory", _amount),
     "pods": ("pods", integer(0, MOST_PODS)),
-    "ephemeralStorage": ("ephemeral_storage", amount),
+    "ephemeralStorage": ("ephemeral_storage", _amount),
     "resources": ("resources", _resources),
     "labels": ("labels", labels),
     "zones": ("zones", list_of(_zone)),
