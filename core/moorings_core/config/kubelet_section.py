@@ -70,7 +70,6 @@ def _path(cursor: Cursor) -> str:
 
 
 with_schema(_whole_seconds, schema_of(duration))
-with_schema(amount, {"type": ["string", "integer"]})
 with_schema(_threshold, {"type": ["string", "integer"], "examples": ["100Mi", "10%"]})
 with_schema(_mirror, {"type": "string", "pattern": "^https?://"})
 with_schema(_path, {"type": "string", "pattern": "^/"})

@@ -233,6 +233,16 @@ def text(cursor: Cursor) -> str:
     return value
 
 
+def amount(cursor: Cursor) -> int:
+    """Parse a quantity that is not negative."""
+    try:
+        if (found := to_int(str(cursor.value()))) >= 0:
+            return found
+    except ValueError:
+        pass
+    raise cursor.fail(f"expected an amount such as 100Mi or 8, got {cursor.describe()}")
+
+
 def any_text(cursor: Cursor) -> str:
     """Parse a string, the empty one too."""
     value = cursor.value()
@@ -395,6 +405,7 @@ def suggest(given: str, known: Sequence[str]) -> str:
 
 with_schema(text, {"type": "string", "minLength": 1})
 with_schema(any_text, {"type": "string"})
+with_schema(amount, {"type": ["string", "integer"]})
 with_schema(boolean, {"type": "boolean"})
 with_schema(name, {"type": "string", "pattern": f"^{LABEL}$"})
 with_schema(interval, {"type": "string"})
@@ -404,13 +415,3 @@ with_schema(network, {"type": "string", "pattern": "^[0-9a-fA-F:.]+(/[0-9]+)?$"}
 with_schema(address, {"type": "string", "pattern": "^[0-9a-fA-F:.]+$"})
 with_schema(free_form, {"type": ["object", "null"]})
 with_schema(labels, {"type": ["object", "null"], "additionalProperties": {"type": "string"}})
-
-
-def amount(cursor: Cursor) -> int:
-    """Parse a quantity that is not negative."""
-    try:
-        if (found := to_int(str(cursor.value()))) >= 0:
-            return found
-    except ValueError:
-        pass
-    raise cursor.fail(f"expected an amount such as 100Mi or 8, got {cursor.describe()}")
