@@ -13,6 +13,7 @@ from moorings_core.ports.errors import MooringsError
 from moorings_core.ports.network import Peer, PeerChange
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.store import StoreContext
+from moorings_testing.contracts.backends import make_dns
 from tests.support.packages import importable, install
 
 NODE = NodeContext("n1", (), None, ClusterConfig(), Path("/nowhere"), Path("/nowhere"))
@@ -85,3 +86,8 @@ def test_a_resource_type_without_its_base_is_refused():
         infrastructure("raft", {"route": object()}),
     ):
         pass
+
+
+def test_the_dns_contract_refuses_what_the_agent_refuses():
+    with pytest.raises(MooringsError, match="has to derive from"):
+        make_dns("rafts:configurable", NODE, {})

@@ -21,7 +21,7 @@ from .model import Observed, Resource, ResourceKey
 class ResourceType(ABC):
     """How resources of one type are read, created, changed and deleted. Every call waits until the cloud has done what is asked."""
 
-    mutable: frozenset[str]
+    mutable: frozenset[str] = frozenset()
     """The fields of a spec that `update` can change; for others the resource is replaced"""
 
     @abstractmethod

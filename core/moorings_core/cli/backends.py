@@ -22,6 +22,7 @@ def backends(name: str | None, output: str) -> None:
     if name is None:
         rows = _installed()
         show(output, {"backends": rows}, rows, ["section", "name", "meaning"])
+        _warn_of_unknown_ports()
         return
     found = _parameters(name)
     if output in ("table", "wide"):
@@ -54,14 +55,36 @@ def _with_short_type(row: Row, rows: list[Row]) -> Row:
 
 
 def _installed() -> list[Row]:
+    from moorings_core.config.backends import installed
     from moorings_core.config.json_schema import SECTIONS
-    from moorings_core.config.parameters import declarations
 
     return [
-        {"section": section, "name": name, "meaning": found.meaning if found else "declares nothing"}
+        {"section": section, "name": name, "meaning": _meaning(port, name)}
         for section, port in SECTIONS.items()
-        for name, found in declarations(port).items()
+        for name in sorted(installed(port))
     ]
+
+
+def _meaning(port: str, name: str) -> str:
+    from moorings_core.config.backends import BrokenBackend
+    from moorings_core.config.parameters import declaration
+
+    try:
+        declared = declaration(port, name)
+    except BrokenBackend:
+        return f"can't be used: see `moorings backends {name}`"
+    return declared.meaning if declared else "declares nothing"
+
+
+def _warn_of_unknown_ports() -> None:
+    from moorings_core.base.entry_points import DECLARED, entry_points
+    from moorings_core.config.json_schema import SECTIONS
+
+    ports = sorted({*SECTIONS.values(), "provisioner", "backup"})
+    for name in entry_points(DECLARED):
+        port, _, backend = name.partition(".")
+        if port not in ports or not backend:
+            click.echo(f"warning: the entry point {name} is ignored: expected PORT.NAME with a port of {', '.join(ports)}", err=True)
 
 
 def _parameters(name: str) -> dict[str, list[Row]]:
@@ -75,6 +98,8 @@ def _parameters(name: str) -> dict[str, list[Row]]:
     for section, port in SECTIONS.items():
         if name in installed(port):
             own = declaration(port, name)
+            if port == "dns":  # the cluster file has no place for its parameters
+                own = None
             path = f"{section}{'[]' if section in ('storage', 'addons') else ''}.parameters"
             found[path] = [
                 {"name": each.name, "type": each.type, "default": each.default or "-", "meaning": each.meaning}

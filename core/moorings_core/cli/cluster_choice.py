@@ -180,6 +180,15 @@ def user_kubeconfig() -> Path:
     return Path(os.environ.get("KUBECONFIG") or "~/.kube/config").expanduser()
 
 
+def rereadable(kubeconfig: Path) -> Path:
+    """Replace a pipe, as in `--kubeconfig <(COMMAND)`, with a copy in memory: commands read their kubeconfig several times."""
+    if not kubeconfig.is_fifo():
+        return kubeconfig
+    from moorings_core.kernel.anonymous_files import anonymous_file
+
+    return Path(click.get_current_context().with_resource(anonymous_file("kubeconfig", kubeconfig.read_bytes())))
+
+
 def _last_resort() -> Target:
     from moorings_core.config.kubeconfig_choice import lab_names, labs, server_kubeconfig
 
@@ -196,6 +205,7 @@ def _target_of(source: str, kubeconfig: Path, context: str | None = None) -> Tar
     from moorings_core.config.kubeconfig_choice import lab_of
     from moorings_core.kernel.anonymous_files import anonymous_file
 
+    kubeconfig = rereadable(kubeconfig)
     try:
         credentials = load(kubeconfig, context or "")
     except KubeconfigError as error:

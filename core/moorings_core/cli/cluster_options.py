@@ -8,12 +8,12 @@ from __future__ import annotations
 import functools
 from collections.abc import Callable
 from dataclasses import replace
-from pathlib import Path
 from typing import Any
 
 import click
 
 from .cluster_choice import ChosenCluster as ChosenCluster
+from .cluster_choice import rereadable
 from .cluster_choice import user_kubeconfig as user_kubeconfig
 from .options import EXISTING_FILE
 
@@ -52,9 +52,10 @@ def with_cluster_options(verb: Verb) -> Verb:
     def called(*words: Any, lab: str | None = None, **options: Any) -> Any:
         if options["context"] == "":
             raise click.UsageError("--context is empty: `kubectl config get-contexts` lists the contexts")
+        kubeconfig = options.pop("kubeconfig")
         cluster = ChosenCluster(
             lab=options.pop("name"),
-            kubeconfig_file=_rereadable(options.pop("kubeconfig")),
+            kubeconfig_file=rereadable(kubeconfig) if kubeconfig else None,
             context=options.pop("context"),
             namespace_flag=options.pop("namespace_flag", None),
             all_namespaces=options.pop("every_namespace", False),
@@ -63,15 +64,6 @@ def with_cluster_options(verb: Verb) -> Verb:
         return verb(*words, cluster=cluster.with_lab(lab), **options)
 
     return _NAME(_KUBECONFIG(_CONTEXT(called)))
-
-
-def _rereadable(kubeconfig: Path | None) -> Path | None:
-    """Replace a pipe, as in `--kubeconfig <(COMMAND)`, with a copy in memory: commands read their kubeconfig several times."""
-    if kubeconfig is None or not kubeconfig.is_fifo():
-        return kubeconfig
-    from moorings_core.kernel.anonymous_files import anonymous_file
-
-    return Path(click.get_current_context().with_resource(anonymous_file("kubeconfig", kubeconfig.read_bytes())))
 
 
 def with_cluster(verb: Verb) -> Verb:

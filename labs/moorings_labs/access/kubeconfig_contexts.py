@@ -149,6 +149,8 @@ def _is_there(place: KubeconfigTarget) -> bool:
 def _change(place: KubeconfigTarget, edit: Edit) -> None:
     with _as_user(place):
         try:
+            if Path(place.path).is_fifo():
+                raise NotMerged("a pipe can't be edited")
             path = Path(os.path.realpath(place.path))  # a link stays one
             with _locked(Path(place.path)):
                 text = read_text(path) if path.exists() else ""

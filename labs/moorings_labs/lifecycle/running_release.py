@@ -15,7 +15,7 @@ from moorings_core.ports.client import Client
 from moorings_core.ports.errors import ApiError
 from moorings_core.ports.objects import name_of
 from moorings_core.ports.simulation import REAL_NODES
-from moorings_labs.lab import Lab, LabError, need_server
+from moorings_labs.lab import Lab, LabError, has_quorum, need_server
 from moorings_labs.node import node_processes
 
 REPAIR_SECONDS = 5.0
@@ -34,10 +34,12 @@ def require_supported(lab: Lab, *, is_repair: bool = False) -> None:
     if not (servers or agents):
         return
     seconds = REPAIR_SECONDS if is_repair else version_skew.ANSWER_SECONDS
+    if is_repair and not has_quorum(lab):
+        return
+    need_server(lab)
     try:
-        need_server(lab)
         names = with_client(lab.layout.kubeconfig, lambda client: _old_processes(client, servers, agents, seconds))
-    except (ApiError, LabError, OSError) as error:
+    except (ApiError, OSError) as error:
         if is_repair:
             return
         problem = version_skew.doubt(sorted({*servers, *agents}))

@@ -6,9 +6,10 @@ from pathlib import Path
 from typing import Any
 
 from moorings_core.config import backends
-from moorings_core.ports.backend import Component, Preflight, require_base
+from moorings_core.ports.backend import Component, Preflight, require_base, require_base_if_used
 from moorings_core.ports.client import Client
 from moorings_core.ports.cluster import ClusterConfig
+from moorings_core.ports.dns import ReconfigurableDns
 from moorings_core.ports.network import NetworkBackend, Transport
 from moorings_core.ports.node import NodeContext
 from moorings_core.ports.proxy import Proxy, ProxySettings, StandaloneProxy
@@ -62,7 +63,7 @@ def make_proxy(backend: str, settings: ProxySettings) -> Proxy:
 def make_dns(backend: str, context: NodeContext, parameters: Mapping[str, Any]) -> Component:
     """Make the DNS server of a node."""
     server: Component = load("dns", backend).create(context, parameters)
-    return server
+    return require_base_if_used(server, ReconfigurableDns)
 
 
 def make_storage(backend: str, context: NodeContext, parameters: Mapping[str, Any]) -> Component:

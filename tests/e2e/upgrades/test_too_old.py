@@ -65,7 +65,7 @@ def test_old_agents_are_not_restarted_beside_a_server_that_was_off(tmp_path):
         agent = pid_of(lab, "node-1")
         lab.moorings("node", "poweroff", "server")
         refused = lab.moorings("fault", "freeze", "node-1", check=False)
-        assert (refused.returncode, "other code than this runs on node-1" in refused.stderr) == (1, True), refused
+        assert (refused.returncode, "is off" in refused.stderr) == (1, True), refused
         assert REFUSAL + "node-1" in lab.moorings("up", "--no-merge", timeout=200, check=False).stderr
         assert pid_of(lab, "node-1") == agent
 
@@ -74,7 +74,7 @@ def test_a_fault_is_healed_while_no_server_can_name_the_releases(tmp_path):
     nodes = "[{name: server, roles: [server]}, {name: node-1}, {name: node-2}]"
     with lab_of_release(tmp_path, f"storage: [{{name: local, backend: hostpath}}]\nlab: {{nodes: {nodes}}}\n") as lab:
         lab.moorings("fault", "kill", "node-1")
-        lab.moorings("fault", "kill", "server")
+        lab.moorings("fault", "freeze", "server")
         assert "other code than this runs on node-2" in lab.moorings("fault", "freeze", "node-2", check=False).stderr
         lab.moorings("fault", "heal", timeout=200)
         assert node_processes.pid_of(find_lab(lab.name).layout, "node-1")

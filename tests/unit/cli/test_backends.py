@@ -4,6 +4,7 @@ import json
 
 import pytest
 from click.testing import CliRunner
+from tests.support.packages import importable, install
 
 from moorings_core.cli.backends import backends
 from moorings_core.config.backends import UnknownBackend
@@ -43,3 +44,15 @@ def test_an_unknown_name_is_refused_with_the_installed_ones():
 def test_the_table_does_not_repeat_fields_that_have_their_own_rows(name):
     assert ["bgp", "mapping"] in [line.split()[:2] for line in printed(name).splitlines()]
     assert "{asn, nodeASNs" in printed(name, "-o", "json")
+
+
+def test_entry_points_that_cannot_work_are_named(tmp_path):
+    entries = "[moorings.backends]\ndns.lost = misspelt:DNS\nservices.dns.astray = stray:DNS\ndns.timed = stray:DNS\n"
+    source = "from moorings_core.ports.parameters import *\nDNS = Declaration([Parameter('ttl', 'number', 'a')], implementation='stray')"
+    install(tmp_path, "stray", source, entries)
+    with importable(tmp_path):
+        listing = printed()
+        assert "timed takes none" in printed("timed")
+    assert "can't be used: see `moorings backends lost`" in listing
+    assert listing.count("warning:") == 1
+    assert "the entry point services.dns.astray is ignored" in listing

@@ -87,13 +87,15 @@ def test_flags_go_before_the_environment_and_that_before_the_default(words, kube
     assert chosen(words, kubeconfig, lab) == expected
 
 
+@pytest.mark.parametrize("is_flag", [True, False])
 @pytest.mark.parametrize(("words", "expected"), [("", "shop"), ("--context hosts", "https://127.0.0.1:3")])
-def test_a_kubeconfig_may_be_a_pipe(words, expected):
+def test_a_kubeconfig_may_be_a_pipe(words, expected, is_flag):
     reader, writer = os.pipe()
     with open(writer, "wb") as file:
         file.write(Path("to-shop").read_bytes())
     with open(reader, "rb"):
-        assert chosen(f"--kubeconfig /dev/fd/{reader} {words}") == expected
+        pipe = f"/dev/fd/{reader}"
+        assert (chosen(f"--kubeconfig {pipe} {words}") if is_flag else chosen(words, pipe)) == expected
 
 
 @pytest.mark.parametrize(("words", "kubeconfig"), [("", "broken"), ("--context typo", "to-shop"), ("--context ''", "to-shop")])

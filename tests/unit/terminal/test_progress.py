@@ -5,6 +5,10 @@ import pty
 import subprocess
 import sys
 
+import pytest
+
+from moorings_core.base.terminal.progress import step
+
 STEP = "from moorings_core.base.terminal.progress import step\nwith step('network'):\n    pass\n"
 
 
@@ -28,3 +32,10 @@ def test_a_step_is_one_plain_line_elsewhere() -> None:
     piped = subprocess.run([sys.executable, "-c", STEP], capture_output=True, text=True, check=True, timeout=60).stderr
     for written in (on_terminal("dumb"), piped):
         assert written.startswith("network  ") and "\x1b" not in written
+
+
+@pytest.mark.parametrize(("error", "outcome"), [(OSError, "failed"), (KeyboardInterrupt, "interrupted")])
+def test_a_step_that_ends_early_says_why(capsys, error, outcome):
+    with pytest.raises(error), step("network"):
+        raise error
+    assert f" {outcome} after " in capsys.readouterr().err

@@ -26,7 +26,6 @@ class TaggedType(ResourceType):
 
     kind: ClassVar[str]
     noun: ClassVar[str]
-    mutable: frozenset[str] = frozenset()
 
     def __init__(self, api: Api, mark: Mark, tags: Tags | None = None) -> None:
         self._api = api

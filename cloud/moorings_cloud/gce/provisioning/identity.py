@@ -54,8 +54,6 @@ def list_iam(api: Api, collection: str) -> list[Json]:
 class _Type(ResourceType):
     """What the three types have in common. Their names contain a hash of the cluster's UID, so they are unique to it."""
 
-    mutable = frozenset[str]()
-
     def __init__(self, api: Api, blueprint: Blueprint) -> None:
         self._api = api
         self._blueprint = blueprint

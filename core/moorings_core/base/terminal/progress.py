@@ -21,8 +21,9 @@ def step(text: str) -> Iterator[None]:
     try:
         with _spinner(text):
             yield
-    except BaseException:
-        _line(text, f"failed after {time.monotonic() - started:.2f} s")
+    except BaseException as error:
+        outcome = "failed" if isinstance(error, Exception | SystemExit) else "interrupted"
+        _line(text, f"{outcome} after {time.monotonic() - started:.2f} s")
         raise
     _line(text, f"{time.monotonic() - started:6.2f} s")
 
