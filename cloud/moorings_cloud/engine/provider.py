@@ -29,7 +29,7 @@ class ResourceType(ABC):
         """Return all that have the owner tag of this cluster, from as many pages as there are."""
 
     def find(self, name: str) -> Observed | None:
-        """Return a resource by its name, whoever owns it: `Observed.owned` says whether this cluster does.
+        """Return a resource by its name, regardless of its owner: `Observed.owned` says whether this cluster does.
 
         The default searches `list`, which suits a type whose names can't collide with those of other owners.
         """

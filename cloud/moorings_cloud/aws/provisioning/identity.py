@@ -1,6 +1,7 @@
 """The servers' role and instance profile as types of the engine. Their name follows from the cluster file, so nothing is listed."""
 
 import json
+from abc import abstractmethod
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -44,9 +45,9 @@ class _Named(ResourceType):
         observed = self.find(identity_name(self._mark.name, self._api.resolved_region))
         return [observed] if observed and observed.owned else []
 
+    @abstractmethod
     def find(self, name: str) -> Observed | None:
-        """Return the resource, regardless of its owner."""
-        raise NotImplementedError
+        """Return the resource, regardless of its owner. The default would not do, because `list` calls this method."""
 
 
 class Roles(_Named):

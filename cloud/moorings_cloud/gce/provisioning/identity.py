@@ -60,9 +60,6 @@ class _Type(ResourceType):
         self._mark = Mark(blueprint.owner, STACK)
         self._project = f"projects/{api.project}"
 
-    def list(self) -> Sequence[Observed]:
-        raise NotImplementedError
-
 
 class ServiceAccounts(_Type):
     """Spec: nothing. Outputs: id, the email address; member, as policies name it."""
